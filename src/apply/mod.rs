@@ -53,9 +53,8 @@ use kraft_bridge_plan::sequencer::{
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
-use kraft_bridge_site::containers::Deliverables;
 use kraft_bridge_site::process::Supervisor;
-use kraft_bridge_site::{ExecutorOptions, Service, Site, Verb};
+use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, Verb};
 use kraft_bridge_terminal::{Output, error_message};
 
 use self::activity::SharedTracker;
@@ -162,8 +161,10 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     if let Ending::Failed { remedies, .. } = &mut ending {
         *remedies = driver.remedies(&sequencer);
     }
-    let other_files = match (&ending, &deliverables) {
-        (Ending::Migrated { .. } | Ending::Reverted { .. }, None) => driver.nodes_with_other_files()?,
+    let other_files = match &ending {
+        Ending::Migrated { .. } | Ending::Reverted { .. } if driver.site.keeps_files() => {
+            driver.nodes_with_other_files()?
+        }
         _ => Vec::new(),
     };
     // A server that only counts its connections would include the observer's.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::anyhow;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, accept};
-use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::sequencer::{Launch, Programs};
+use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Driver, plain_text};
@@ -16,6 +16,26 @@ use super::{Driver, plain_text};
 const CHECK: &str = "programs";
 
 impl Driver<'_> {
+    /// Installs all programs of the nodes, because a task needs a controller's user and directories.
+    pub(super) fn install_nodes(&self, nodes: &[&Node]) -> anyhow::Result<()> {
+        let launches = nodes.iter().flat_map(|node| {
+            let programs = self.plan.manifest.programs(node).into_iter();
+            programs.map(|(program, stage)| Launch {
+                node: node.id,
+                program,
+                stage,
+            })
+        });
+        self.install(&Vec::from_iter(launches))
+    }
+
+    fn install(&self, launches: &[Launch]) -> anyhow::Result<()> {
+        if self.is_dry_run {
+            return Ok(());
+        }
+        self.site.install(&self.services(launches)?)
+    }
+
     /// Fails if a required program cannot start. Reports the other failures, start commands that shorten retention,
     /// and what the executor cannot check.
     pub(super) fn check_programs(&mut self, programs: &Programs) -> anyhow::Result<()> {
@@ -28,7 +48,7 @@ impl Driver<'_> {
         let Programs { required, fallback } = programs;
         self.console.findings.replace(CHECK, Vec::<Finding>::new());
         let mut findings = Vec::new();
-        // One call suffices unless it fails, and each playbook adds seconds to an outage.
+        // One call suffices unless it fails, and each one adds to an outage.
         let launches = [required.as_slice(), fallback].concat();
         let mut outputs = self.site.check(&self.services(&launches)?);
         if let Err(error) = &outputs
@@ -39,10 +59,14 @@ impl Driver<'_> {
             findings.push(Code::FallbackCannotStart.at(names.join(", "), problem));
             outputs = self.site.check(&self.services(required)?);
         }
-        let outputs = outputs.map_err(|error| {
-            let problem = plain_text(&error);
-            anyhow!("a program that the remaining steps need cannot start; install or repair it:\n{problem}")
-        })?;
+        let outputs = outputs
+            .and_then(|outputs| self.install(required).map(|()| outputs))
+            .map_err(|error| {
+                let problem = plain_text(&error);
+                anyhow!(
+                    "a program that the remaining steps need cannot start; install or repair it:\n{problem}"
+                )
+            })?;
         for (&launch, command) in required.iter().zip(&outputs) {
             let unknown = RunningConfig::default();
             let node = RunningNode::new(&self.plan.manifest, launch, &unknown);

@@ -10,7 +10,7 @@ use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
 use kraft_bridge_plan::{Method, Plan, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::exact_span;
-use kraft_bridge_site::containers::Deliverables;
+use kraft_bridge_site::Deliverables;
 use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
 
@@ -39,7 +39,7 @@ pub(super) struct Summary<'a> {
     /// The nodes whose files in the plan are not known to equal what they run, once a run has reached its goal.
     #[serde(rename = "nodesWithOtherFiles", skip_serializing_if = "Vec::is_empty")]
     pub(super) other_files: Vec<NodeId>,
-    /// The definitions of the containers, once a run has reached its goal.
+    /// The definitions of the nodes, once a run has reached its goal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deliverables: Option<Deliverables>,
     /// The migration report, or the reason why it was not written.
@@ -244,7 +244,9 @@ impl<'a> Summary<'a> {
             )
             .lines("settings", files.settings.iter().map(|path| quoted(path)))
             .lines("note", (!files.settings.is_empty()).then_some(edit))
-            .line("originals", quoted(&files.originals))
+            .lines("originals", files.originals.iter().map(|path| quoted(path)))
+.lines("hosts", files.hosts.iter().filter(|_| files.findings.is_empty()).map(|changes| if changes.is_empty() {
+ "the units and files are as before the migration" } else { "put the paths above into your configuration management, which could otherwise undo them" }))
     }
 
     fn paused(&self) -> Diagnostic {
@@ -323,6 +325,10 @@ impl<'a> Summary<'a> {
 
 impl fmt::Display for Summary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let hosts = self.deliverables.as_ref().and_then(|it| it.hosts.as_ref());
+        if let Some(changes) = hosts.filter(|it| !it.is_empty()) {
+            write!(f, "\nChanged on the hosts:\n{changes}")?;
+        }
         let diagnostic = match self.ending {
             Ending::Migrated { downtime_ms } => self.migrated(*downtime_ms),
             Ending::RolledBack => self.rolled_back(),

@@ -28,6 +28,7 @@ impl<'a> Driver<'a> {
         let (plan, nodes) = (self.plan, &self.nodes(nodes)?);
         match task {
             Task::Check => {
+                self.install_nodes(nodes)?;
                 let checked = self.send(nodes, |_| task::Check)?;
                 check_owners(&checked)?;
                 check_earlier_logs(plan, &checked)?;
@@ -54,7 +55,12 @@ impl<'a> Driver<'a> {
                 let segments = self.send(nodes, |_| task::CheckPrepared)?;
                 self.check_stopped_segments(segments)
             }
-            Task::Join => self.format_replacements(nodes),
+            Task::Join => {
+                self.install_nodes(&Vec::from_iter(
+                    nodes.iter().copied().filter(|it| it.broker.is_none()),
+                ))?;
+                self.format_replacements(nodes)
+            }
             Task::Revert(task) => self.run_revert_task(task, nodes),
             Task::Recheck => self.send(nodes, |_| task::Recheck).map(drop),
             Task::CheckRestart => self.send(nodes, |_| task::CheckRestart).map(drop),

@@ -29,7 +29,7 @@ const HOOK_TIMEOUT: &str = "10m";
 /// Ctrl-C completes the current restart and pauses. A second Ctrl-C exits at once, and names the nodes that are down.
 ///
 /// The executor defaults to that of the last run. Without one, the command prints each node to stop or start, and
-/// waits until you have done so. A plan for containers needs no executor.
+/// waits until you have done so. A plan from --ssh, --ansible, --compose or --statefulset has its own executor.
 ///
 /// Exit status: 0 if the migration is complete, 1 if it is paused or a step failed, 2 if it could not start.
 #[derive(Debug, Args)]

@@ -13,6 +13,7 @@ mod export_metadata;
 mod finalize;
 mod format;
 mod help;
+mod host_args;
 mod man;
 #[cfg(test)]
 mod markdown_tests;
@@ -158,6 +159,7 @@ pub fn main() -> ExitCode {
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = start_workers().and_then(|()| run(cli.command, &mut out));
+    kraft_bridge_site::remote::disconnect();
     match outcome {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
         Ok(Outcome::ProblemsFound) => ExitCode::from(1),

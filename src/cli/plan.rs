@@ -20,6 +20,7 @@ use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::container_args::ContainerArgs;
+use super::host_args::HostArgs;
 use crate::apply::process_settings;
 use crate::workflows::clients::ClientOptions;
 use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
@@ -38,7 +39,7 @@ use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_p
 pub(crate) struct Plan {
     /// A broker's current server.properties, or its container's environment file; one for each broker. With
     /// --refresh, only for new, replaced or changed brokers.
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["refresh", "platform"], num_args = 1..)]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["refresh", "platform", "hosts"], num_args = 1..)]
     broker_config: Vec<PathBuf>,
     /// A controller's id and listener; one for each controller. With a broker's id, that broker also becomes a
     /// controller (offline only). With --refresh, the new address of a controller whose host is lost.
@@ -51,9 +52,9 @@ pub(crate) struct Plan {
     /// One full shutdown, or rolling restarts.
     #[arg(long, value_parser = method())]
     method: Option<Method>,
-    /// Kafka release that the cluster runs at the end.
-    #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
-    release_version: Release,
+    /// Kafka release that the cluster runs at the end [default: that of the newest --kafka-archive, or the newest].
+    #[arg(long, value_name = "RELEASE")]
+    release_version: Option<Release>,
     /// Directory to write the plan to; must be new or empty.
     #[arg(long, value_name = "PLAN", required_unless_present = "refresh")]
     output: Option<PathBuf>,
@@ -114,13 +115,17 @@ pub(crate) struct Plan {
     #[arg(long, value_name = "FILE", num_args = 1..)]
     request_log: Vec<PathBuf>,
     #[command(flatten)]
+    hosts: HostArgs,
+    #[command(flatten)]
     containers: ContainerArgs,
 }
 
 impl Plan {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let log_dir = self.controller_log_dir.as_deref().map(absolute).transpose()?;
+        let hosts = self.hosts.open()?;
         let clients = ClientOptions {
+            discovered_metrics: Vec::new(),
             broker_metrics: Secret(self.broker_metrics),
             kafka_home: self.kafka_home,
             request_logs: self.request_log,
@@ -128,6 +133,7 @@ impl Plan {
         if let Some(directory) = &self.refresh {
             let request = RefreshRequest {
                 clients,
+                hosts,
                 broker_configs: self.broker_config,
                 removed: self.remove_broker,
                 images: self.containers.image,
@@ -145,7 +151,7 @@ impl Plan {
                 controllers: distinct(self.controller)?,
                 controller_log_dir: log_dir.unwrap_or(DEFAULT_CONTROLLER_LOG_DIR.to_owned()),
                 method: self.method.unwrap_or(Method::Offline),
-                release: self.release_version,
+                release: self.release_version.map_or_else(|| hosts.default_release(), Ok)?,
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
                 upgrades_after_finalize: self.upgrade_after_finalize,
@@ -161,6 +167,7 @@ impl Plan {
             command_config: self.command_config,
             source_release: self.source_release,
             clients,
+            hosts,
         };
         let summary = create_plan(
             request,

@@ -4,10 +4,12 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 use clap::Args;
-use kraft_bridge_plan::Plan;
+use kraft_bridge_config::View;
+use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_rehearsal::{Installation, rehearse};
 use kraft_bridge_site::containers;
 use kraft_bridge_site::containers::Deployment;
+use kraft_bridge_site::systemd::Fleet;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
@@ -22,16 +24,16 @@ use crate::workflows::plan_check::check_plan;
 /// gets the old defaults. In a large cluster, one broker per distinct configuration is started.
 ///
 /// The nodes cannot reach the cluster's addresses or directories, and the cluster is not changed. Each node needs up
-/// to 1 GB of memory, and its key stores must be on this host. JAVA_HOME, CLASSPATH and KAFKA_OPTS apply as in
-/// Kafka's scripts, except for agents and JMX.
+/// to 1 GB of memory, and its key stores must be in the plan or on this host. JAVA_HOME, CLASSPATH and KAFKA_OPTS
+/// apply as in Kafka's scripts, except for agents and JMX.
 ///
 /// Exit status: 0 if no check failed, 1 if one did or the plan has blockers, 2 if the rehearsal could not be run.
 #[derive(Debug, Args)]
 pub(crate) struct Rehearse {
     #[command(flatten)]
     plan: PlanArgs,
-    /// Installation of the target Kafka release. Only its libs directory is used. Omit it for a plan for containers,
-    /// which is rehearsed in a temporary container of the target image.
+    /// Installation of the target Kafka release. Only its libs directory is used. Omit it if the plan has the
+    /// archive of that release, or is for containers, which are rehearsed in a temporary container of the target image.
     #[arg(long, value_name = "DIR")]
     kafka_home: Option<PathBuf>,
     /// Skip the checks of the plan, which the calling kraft-bridge has run on the original.
@@ -42,10 +44,16 @@ pub(crate) struct Rehearse {
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
+        let unpacked;
+        let fleet = Fleet::load(&plan)?;
         let home = match (&self.kafka_home, Deployment::load(&plan)?) {
             (Some(home), None) => home,
             (None, Some(deployment)) => return rehearse_in_container(&plan, &deployment, out),
             (Some(_), Some(_)) => bail!("this plan is rehearsed in its target image; remove --kafka-home"),
+            (None, None) if let Some(fleet) = &fleet => {
+                unpacked = tempfile::tempdir()?;
+                &fleet.unpack_target(&plan, unpacked.path())?
+            }
             (None, None) => bail!(
                 "--kafka-home is missing; pass the directory of Kafka {}",
                 plan.manifest.release
@@ -55,7 +63,8 @@ impl Rehearse {
         if !self.checked && !is_clear(&plan, out)? {
             return Ok(Outcome::ProblemsFound);
         }
-        let report = rehearse(&plan, &kafka, &mut |check| {
+        let view_of = |node: &Node| fleet.as_ref().map_or(View::LOCAL, |it| it.view_of(&plan, node));
+        let report = rehearse(&plan, &kafka, &view_of, &mut |check| {
             if out.is_json() { Ok(()) } else { out.print(check) }
         })?;
         out.print(&report)?;

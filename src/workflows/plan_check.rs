@@ -24,6 +24,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_site::containers::Deployment;
 use kraft_bridge_site::local_hosts;
+use kraft_bridge_site::systemd::{Fleet, HostChanges};
 use kraft_bridge_terminal::{Diagnostic, FindingsText, Terminal, needs_review};
 use serde::Serialize;
 
@@ -64,6 +65,9 @@ pub(crate) struct PlanReport {
     accepted: usize,
     /// The findings of all checks, most severe first.
     pub(crate) findings: Vec<Finding>,
+    /// The changes that `apply` will make to hosts with systemd.
+    #[serde(skip_serializing_if = "HostChanges::is_empty")]
+    pub(crate) hosts: HostChanges,
 }
 
 #[derive(Debug, Serialize)]
@@ -159,6 +163,12 @@ pub(crate) fn check_plan_with(
     }
     groups.extend(sessions.map(|(findings, skipped)| (zookeeper_sessions::CHECK, findings, skipped)));
     let mut report = PlanReport::default();
+    // Later, each run checks the programs that it still needs.
+    if let Some(fleet) = Fleet::load(plan)?.filter(|_| !is_started) {
+        let (findings, changes) = fleet.preflight(plan);
+        report.hosts = changes;
+        groups.push(("hosts", findings, None));
+    }
     for (name, findings, skipped) in groups.into_iter().rev() {
         report.prepend(name, findings, skipped, &accepted);
     }

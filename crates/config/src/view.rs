@@ -51,7 +51,7 @@ impl View {
     }
 
     /// Returns the container's value of an environment variable, else that of this process.
-    pub(crate) fn variable(&self, name: &str) -> Option<String> {
+    pub fn variable(&self, name: &str) -> Option<String> {
         let own = self.container.as_ref().and_then(|it| it.environment.0.get(name));
         own.cloned().or_else(|| env::var(name).ok())
     }

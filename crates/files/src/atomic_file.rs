@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::handle::{self, OFlags};
 use super::private::set_mode;
+use super::user::User;
 
 /// A failed file operation and the path it failed on.
 #[derive(Debug, thiserror::Error)]
@@ -26,6 +27,42 @@ impl FileError {
     pub fn at(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> FileError {
         let path = path.to_owned();
         move |source| FileError { path, action, source }
+    }
+}
+
+/// The owner and the mode of a file.
+#[derive(Clone, Copy, Debug)]
+pub struct Access {
+    /// The user id.
+    pub uid: u32,
+    /// The group id.
+    pub gid: u32,
+    /// The permission bits.
+    pub mode: u32,
+}
+
+impl Access {
+    /// Returns the access for a file of `user`.
+    pub fn of(user: &User, mode: u32) -> Access {
+        Access {
+            uid: user.uid,
+            gid: user.gid,
+            mode,
+        }
+    }
+
+    /// Returns the access for a file of the effective user.
+    pub fn own(mode: u32) -> Access {
+        Access {
+            uid: rustix::process::geteuid().as_raw(),
+            gid: rustix::process::getegid().as_raw(),
+            mode,
+        }
+    }
+
+    /// Changes the owner and the mode of an open file or directory.
+    pub fn apply(self, file: &File) -> io::Result<()> {
+        fchown(file, Some(self.uid), Some(self.gid)).and_then(|()| set_mode(file, self.mode))
     }
 }
 
@@ -96,6 +133,26 @@ pub fn replace_with_mode(path: &Path, content: &[u8], mode: u32) -> Result<(), F
         rename(&temporary, path)
     };
     install().inspect_err(|_| discard(&temporary))
+}
+
+/// Like [`replace`], but the file gets this owner and mode. A link at `path` is replaced, not followed.
+///
+/// # Errors
+///
+/// [`FileError`]. The old file is left in place.
+pub fn replace_with_access(path: &Path, content: &[u8], access: Access) -> Result<(), FileError> {
+    let temporary = sibling(path, TEMPORARY_SUFFIX);
+    let write = || {
+        if_exists(handle::remove_file(&temporary))?;
+        let mut file = handle::open_with(&temporary, OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL, 0o600)?;
+        file.write_all(content)?;
+        access.apply(&file)?;
+        file.sync_all()
+    };
+    let written = write().map_err(FileError::at(&temporary, "write"));
+    written
+        .and_then(|()| rename(&temporary, path))
+        .inspect_err(|_| discard(&temporary))
 }
 
 /// Replaces each file atomically like [`replace`], but batches the syncs. Two syncs

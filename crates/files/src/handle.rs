@@ -50,7 +50,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Creates a directory with `mode`, less the umask, and opens it.
-pub(super) fn create_dir(path: &Path, mode: u32) -> io::Result<File> {
+pub fn create_dir(path: &Path, mode: u32) -> io::Result<File> {
     let (directory, name) = locate(path)?;
     mkdirat(directory, name, Mode::from_raw_mode(mode))?;
     open_with(path, OFlags::DIRECTORY, 0)

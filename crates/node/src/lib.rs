@@ -2,6 +2,7 @@
 
 mod broker;
 pub mod format;
+pub mod host;
 pub mod kafka;
 pub mod migrate;
 pub mod offline;

@@ -12,6 +12,7 @@
 //! clients.json                   the sources of the brokers' metrics, and the clients that they have shown
 //! reassignment.json              moves the replicas of removed brokers, if they have any
 //! containers/                    for Compose or a StatefulSet: the brokers' definitions, and copies of their files
+//! hosts/                         for hosts with systemd: the brokers' processes, and copies of their files
 //! previous/N/                    the files before the Nth `plan --refresh` that changed them
 //! state/                         written by `apply` and `revert`: the journal, the capture, offsets, reports and logs
 //! ```
@@ -241,6 +242,21 @@ impl Plan {
         self.containers().exists()
     }
 
+    /// Returns the path of the directory that exists only if the brokers were found on hosts with systemd.
+    pub fn hosts(&self) -> PathBuf {
+        self.path.join("hosts")
+    }
+
+    /// Returns true if the brokers were found on hosts with systemd.
+    pub fn has_hosts(&self) -> bool {
+        self.hosts().exists()
+    }
+
+    /// Returns true if the plan provides the nodes' software, and stops and starts them without an executor option.
+    pub fn manages_nodes(&self) -> bool {
+        self.has_containers() || self.has_hosts()
+    }
+
     /// Returns the path of the directory that `apply` writes.
     pub fn state(&self) -> PathBuf {
         self.path.join("state")
@@ -277,9 +293,9 @@ impl Plan {
         }
     }
 
-    /// Returns the command that rehearses the plan. A target image has its own Kafka.
+    /// Returns the command that rehearses the plan.
     pub fn rehearse_command(&self) -> String {
-        let home = (!self.has_containers()).then_some(" --kafka-home DIR");
+        let home = (!self.manages_nodes()).then_some(" --kafka-home DIR");
         format!(
             "kraft-bridge rehearse {}{}",
             quoted(&self.path),

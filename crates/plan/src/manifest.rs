@@ -229,6 +229,18 @@ impl Manifest {
         ])
     }
 
+    /// Returns each of those stages with the program that runs it.
+    pub fn programs(&self, node: &Node) -> Vec<(Program, Stage)> {
+        let program = |stage| match node.broker {
+            None if stage != Stage::Final || self.keeps_controllers => Program::KraftBridge,
+            _ => self.broker_program(stage),
+        };
+        self.stages(node)
+            .into_iter()
+            .map(|stage| (program(stage), stage))
+            .collect()
+    }
+
     /// Returns the program with which a broker runs the file of `stage`.
     pub fn broker_program(&self, stage: Stage) -> Program {
         match (stage, self.upgrade) {

@@ -29,7 +29,7 @@ pub fn runbook(plan: &Plan, path: &Path) -> String {
     let manifest = &plan.manifest;
     let path = quoted(path);
     let mut sections = vec![
-        introduction(manifest, &path, plan.has_containers()),
+        introduction(plan, &path),
         format!(
             "## Steps\n\n{}",
             list(manifest, &migration_steps(manifest, false))
@@ -44,16 +44,18 @@ pub fn runbook(plan: &Plan, path: &Path) -> String {
     sections.join("\n")
 }
 
-fn introduction(manifest: &Manifest, path: &str, has_containers: bool) -> String {
+fn introduction(plan: &Plan, path: &str) -> String {
     let Manifest {
         cluster_id,
         method,
         release,
         source_release,
         ..
-    } = manifest;
+    } = &plan.manifest;
     let cluster_id = Escaped(cluster_id);
-    let executor = if has_containers {
+    let executor = if plan.has_hosts() {
+        "It installs Kafka beside the old release, and changes the units itself."
+    } else if plan.has_containers() {
         "It replaces the containers itself, and deletes no volume."
     } else {
         "Add `--hook SCRIPT` or `--ansible INVENTORY`; without them, it prints each action on a node for you to perform."

@@ -1,14 +1,14 @@
 //! The target Kafka's jars, the Java runtime, and the command that starts a node.
 
 use std::ffi::OsString;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{env, fs};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
-use kraft_bridge_node::kafka::{apache_version, jar_version};
+use kraft_bridge_node::kafka::{apache_version, jar_version, java_release};
 
 use super::inspector;
 use super::process::Process;
@@ -96,6 +96,7 @@ impl Installation {
         scratch: &Scratch,
         hosts: &str,
         options: Vec<String>,
+        mut class_path: OsString,
     ) -> anyhow::Result<Launcher> {
         let options = options.into_iter().chain(JVM_OPTIONS.map(str::to_owned));
         let mut arguments: Vec<OsString> = options.map(OsString::from).collect();
@@ -115,7 +116,6 @@ impl Installation {
         push("-Djava.io.tmpdir=", &scratch.work());
         push("-XX:ErrorFile=", &scratch.work().join("crash-%p.log"));
         // As in Kafka's scripts, CLASSPATH comes first.
-        let mut class_path = env::var_os("CLASSPATH").unwrap_or_default();
         if !class_path.is_empty() {
             class_path.push(":");
         }
@@ -165,13 +165,7 @@ fn find_java(required: u32) -> anyhow::Result<PathBuf> {
 
 /// Returns the feature release in the output of `java -version`.
 fn java_version(output: &str) -> Option<u32> {
-    let (_, version) = output.split_once(" version \"")?;
-    let version = version.strip_prefix("1.").unwrap_or(version);
-    version
-        .split(|char: char| !char.is_ascii_digit())
-        .next()?
-        .parse()
-        .ok()
+    java_release(output.split_once(" version \"")?.1)
 }
 
 #[cfg(test)]

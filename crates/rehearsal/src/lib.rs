@@ -24,9 +24,9 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::process::Command;
 
 use anyhow::{Context, bail};
-use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::{KafkaConfig, View};
 use kraft_bridge_observe::source::{CapturedCluster, Source};
-use kraft_bridge_plan::{Manifest, Method, Plan};
+use kraft_bridge_plan::{Manifest, Method, Node, Plan};
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_terminal::signal::interruption;
 
@@ -37,7 +37,7 @@ use self::sandbox::{Sandbox, SandboxNode};
 use self::scratch::Scratch;
 
 /// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
-/// runtime.
+/// runtime. `view_of` returns the place of each node's stores.
 ///
 /// # Errors
 ///
@@ -45,11 +45,12 @@ use self::scratch::Scratch;
 pub fn rehearse(
     plan: &Plan,
     kafka: &Installation,
+    view_of: &dyn Fn(&Node) -> View,
     on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
 ) -> anyhow::Result<Report> {
     let mut captured = Source::for_plan(plan).read()?;
     let mut omitted = unrehearsed_steps(&plan.manifest);
-    let all = nodes::load(plan, &captured.cluster)?;
+    let all = nodes::load(plan, &mut captured.cluster, view_of)?;
     let started = nodes::select(&all, &mut omitted);
     started.iter().try_for_each(|node| node.require_stores())?;
     omitted.extend(metadata::limit_partitions(&mut captured.cluster));
@@ -65,11 +66,17 @@ pub fn rehearse(
     let scratch = Scratch::create(&plan.path)?;
     let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;
     let sandbox = sandbox.with_local_name(&local_name()?);
-    let options = sandbox.jvm_options(&std::env::var("KAFKA_OPTS").unwrap_or_default(), &mut omitted);
+    let variable = |name| nodes::with_copies(&plan.view.variable(name).unwrap_or_default(), &plan.view);
+    let options = sandbox.jvm_options(&variable("KAFKA_OPTS"), &mut omitted);
     let nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
     sandbox.guard(&nodes, &captured.cluster, &options)?;
     write_nodes(plan, &scratch, &nodes, &captured)?;
-    let launcher = kafka.launcher(&scratch, &sandbox.hosts_file(), options)?;
+    let launcher = kafka.launcher(
+        &scratch,
+        &sandbox.hosts_file(),
+        options,
+        variable("CLASSPATH").into(),
+    )?;
 
     let running = Cluster {
         plan,

@@ -7,10 +7,11 @@ use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_config::providers::{Provider, references};
-use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_config::{KafkaConfig, Properties, View};
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_node::kafka::references::relocate;
 pub(super) use kraft_bridge_node::kafka::{Settings, encode, is_kafka_key, is_store};
-use kraft_bridge_plan::{Plan, Stage};
+use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
@@ -134,19 +135,44 @@ pub(super) fn settings(properties: &Properties) -> Settings {
 /// # Errors
 ///
 /// Fails if a file is unreadable or invalid.
-pub(super) fn load(plan: &Plan, cluster: &LegacyCluster) -> anyhow::Result<Vec<PlannedNode>> {
+pub(super) fn load(
+    plan: &Plan,
+    cluster: &mut LegacyCluster,
+    view_of: &dyn Fn(&Node) -> View,
+) -> anyhow::Result<Vec<PlannedNode>> {
     let nodes = plan.manifest.nodes.iter().map(|node| {
+        let view = view_of(node);
+        let file = Properties::load(&plan.config(node, Stage::Final), &view)?;
+        let mut values = settings(&file);
+        let own = cluster.broker_configs.get_mut(&Some(node.id));
+        for value in values
+            .values_mut()
+            .chain(own.into_iter().flat_map(|it| it.values_mut()))
+        {
+            *value = with_copies(value, &view);
+        }
+        let moved = values.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let scopes = [None, Some(node.id)]
             .into_iter()
             .filter(|_| node.broker.is_some());
         let dynamic = scopes.filter_map(|scope| cluster.broker_configs.get(&scope));
         Ok(PlannedNode {
             host: node.host.to_string(),
-            config: KafkaConfig::load(&plan.config(node, Stage::Final))?,
+            config: KafkaConfig::decode(
+                file.with_overrides(moved.filter(|(key, value)| file.get(key) != Some(value))),
+            )?,
             dynamic: dynamic.flat_map(Clone::clone).collect(),
         })
     });
     nodes.collect()
+}
+
+/// Replaces the files and the wildcards of a class path in a value with their copies.
+pub(super) fn with_copies(value: &str, view: &View) -> String {
+    relocate(value, |path| match path.parent() {
+        Some(directory) if path.ends_with("*") => Some(view.path(directory).join("*")),
+        _ => Some(view.path(path)).filter(|copy| copy.is_file()),
+    })
 }
 
 /// Returns the nodes to start: all controllers, and in a large cluster one broker per distinct configuration. Adds

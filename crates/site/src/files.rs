@@ -1,13 +1,16 @@
-//! The files in `PLAN/state` that hooks and tasks write.
+//! The files in `PLAN/state` that hooks and tasks write, and the plan's copies of the brokers' files.
 
-use std::fs;
+use std::fs::{self, DirBuilder};
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Component, Path, PathBuf};
 
 use anyhow::Context;
-use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_files::atomic_file::{FileError, if_exists, parent, replace_with_mode, sync_parent};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_observe::journal::open_for_append;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::NodeId;
 
 /// Returns the directory with the output of hooks, tasks and checks.
 pub fn logs(plan: &Plan) -> PathBuf {
@@ -55,4 +58,54 @@ pub fn recreate(directory: &Path) -> Result<(), FileError> {
 pub(crate) fn append(log: &Path, text: &str) -> anyhow::Result<()> {
     let written = open_for_append(log)?.write_all(text.as_bytes());
     written.with_context(|| format!("cannot write {}", log.display()))
+}
+
+/// Returns the path of the copy of a file that a broker names.
+pub fn copy_of(directory: &Path, broker: NodeId, path: &Path) -> PathBuf {
+    below(directory.join(format!("brokers/{broker}")), path)
+}
+
+/// Resolves `path` as if `root` were the root directory.
+pub(crate) fn below(root: PathBuf, path: &Path) -> PathBuf {
+    let mut relative = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::Normal(name) => relative.push(name),
+            Component::ParentDir => _ = relative.pop(),
+            _ => {}
+        }
+    }
+    root.join(relative)
+}
+
+/// Writes a private file unless it has this content. Returns true if it was written.
+pub(crate) fn update(path: &Path, content: &[u8]) -> Result<bool, FileError> {
+    if fs::read(path).is_ok_and(|old| old == content) {
+        return Ok(false);
+    }
+    create_directories(parent(path))?;
+    replace_with_mode(path, content, FILE_MODE).map(|()| true)
+}
+
+/// Creates a directory and its missing parents, all private.
+pub(crate) fn create_directories(path: &Path) -> Result<(), FileError> {
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
+    created.map_err(FileError::at(path, "create"))?;
+    sync_parent(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copy_stays_in_the_directory_of_its_broker() {
+        let copy = |path| copy_of(Path::new("/plan"), NodeId(1), Path::new(path));
+
+        assert_eq!(
+            copy("/opt/bin/../store.jks"),
+            Path::new("/plan/brokers/1/opt/store.jks")
+        );
+        assert_eq!(copy("/../../store.jks"), Path::new("/plan/brokers/1/store.jks"));
+    }
 }

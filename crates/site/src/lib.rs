@@ -11,16 +11,20 @@ mod local;
 mod manual;
 mod options;
 pub mod process;
+pub mod remote;
+pub mod systemd;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_migration::znode::rfc3339;
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
+use serde::Serialize;
 
-use self::containers::Deliverables;
 pub use self::exchange::{Exchange, Outputs, exchange, exchange_in};
 pub use self::local::local_hosts;
 pub use self::manual::{Instruct, Instruction};
@@ -40,6 +44,11 @@ pub trait Site {
 
     /// Passes each request to `kraft-bridge run-task` on its node's host, and waits until the responses are written.
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>>;
+
+    /// Installs the software and the directories that the services lack. Affects no running node.
+    fn install(&self, _: &[Service<'_>]) -> anyhow::Result<()> {
+        Ok(())
+    }
 
     /// Returns the known states of the nodes. They may be some seconds old, but [`Scope::Partitions`] misses no replacement.
     fn states(&self, _: Scope) -> Result<NodeStates, String> {
@@ -97,6 +106,25 @@ pub trait Site {
     }
 }
 
+/// The files that describe the cluster after a run.
+#[derive(Debug, Default, Serialize)]
+pub struct Deliverables {
+    /// The files that the user can commit.
+    pub public: Vec<PathBuf>,
+    /// The files and directories with secrets.
+    pub secret: Vec<PathBuf>,
+    /// The directories from which Compose services read their settings.
+    pub settings: Vec<PathBuf>,
+    /// The directory with the definitions from before the migration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub originals: Option<PathBuf>,
+    /// The paths that remain changed on hosts with systemd.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hosts: Option<systemd::HostChanges>,
+    /// The remaining manual work, such as a service that still refers to ZooKeeper.
+    pub findings: Vec<Finding>,
+}
+
 /// A change to a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
@@ -131,6 +159,12 @@ impl Verb {
 }
 
 impl Service<'_> {
+    /// Notes its stop or start in the node's log.
+    fn log(&self, plan: &Plan, verb: Verb) -> anyhow::Result<()> {
+        let line = format!("--- {} {} {}\n", rfc3339(wall()), verb.name(), self.program);
+        files::append(&files::node_log(plan, self.node), &line)
+    }
+
     /// Returns the file that receives the output of its check.
     fn check_output(&self, plan: &Plan) -> PathBuf {
         files::tasks(plan).join(format!("checked-{}-{}", self.node.id, self.program))

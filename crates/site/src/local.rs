@@ -31,5 +31,8 @@ pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
 /// Returns the nodes' hosts that are addresses of this host.
 pub fn local_hosts(plan: &Plan) -> BTreeSet<String> {
     let hosts = plan.manifest.nodes.iter().map(|node| node.host.to_string());
-    hosts.filter(|host| plan.view.route.is_local(host)).collect()
+    // The view of a plan for hosts has the stores of only the first broker.
+    hosts
+        .filter(|host| !plan.has_hosts() && plan.view.route.is_local(host))
+        .collect()
 }

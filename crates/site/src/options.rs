@@ -16,6 +16,7 @@ use crate::containers::{Containers, Deployment};
 use crate::hook::{Hook, Hosts};
 use crate::manual::Manual;
 use crate::process::Supervisor;
+use crate::systemd::{Fleet, Systemd};
 use crate::{Instruct, Site};
 
 /// The executor options of the command line. With none of them, the operator performs the node actions.
@@ -35,7 +36,7 @@ impl ExecutorOptions {
     ///
     /// # Errors
     ///
-    /// Fails if the plan's description of its containers is invalid.
+    /// Fails if the plan's description of its hosts or containers is invalid.
     pub fn site<'a>(
         &'a self,
         plan: &'a Plan,
@@ -48,6 +49,9 @@ impl ExecutorOptions {
             supervisor,
             node_hook,
         };
+        if let Some(fleet) = Fleet::load(plan)? {
+            return Ok(Box::new(Systemd::new(hosts, fleet)));
+        }
         Ok(match (Deployment::load(plan)?, &self.ansible, &self.hook) {
             (Some(deployment), ..) => Box::new(Containers::new(hosts, deployment)),
             (_, Some(inventory), _) => Box::new(Ansible { hosts, inventory }),
@@ -63,8 +67,8 @@ impl ExecutorOptions {
     /// Fails if the plan's site takes no options, a file is missing, or a script is not executable.
     pub fn choose(plan: &Plan, given: Option<ExecutorOptions>) -> anyhow::Result<ExecutorOptions> {
         ensure!(
-            given.is_none() || !plan.has_containers(),
-            "this plan stops and starts its containers itself; omit --hook, --node-hook, --ansible and --manual"
+            given.is_none() || !plan.manages_nodes(),
+            "this plan stops and starts its nodes itself; omit --hook, --node-hook, --ansible and --manual"
         );
         let options = given.map_or_else(|| ExecutorOptions::last_used(plan), Ok)?;
         let resolve = |option: &str, path: Option<PathBuf>| {

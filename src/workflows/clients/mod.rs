@@ -28,6 +28,8 @@ const TREND_INTERVAL: Duration = Duration::from_secs(6);
 #[derive(Debug)]
 pub(crate) struct ClientOptions {
     pub(crate) broker_metrics: Secret<Vec<String>>,
+    /// The sources of the brokers' agents, which are not an option. They apply if none is given, and all can be read.
+    pub(crate) discovered_metrics: Vec<String>,
     pub(crate) kafka_home: Option<PathBuf>,
     pub(crate) request_logs: Vec<PathBuf>,
 }
@@ -125,12 +127,17 @@ impl Clients {
         let given = &options.broker_metrics.0;
         if !given.is_empty() {
             self.sources = Sources::new(given, options.kafka_home.as_deref(), &plan.manifest)?;
+        } else if !options.discovered_metrics.is_empty() {
+            self.sources = Sources::new(&options.discovered_metrics, None, &plan.manifest)?;
         }
         let result = self
             .read(plan, position, |_| true)
             .and_then(|()| self.read_trend(plan, position));
         if !given.is_empty() {
             result.context("cannot use --broker-metrics")?;
+        } else if result.is_err() && !options.discovered_metrics.is_empty() {
+            // The evidence has the cause. A firewall must not block a run that did not ask for this source.
+            self.sources = Sources::default();
         }
         Ok(self)
     }

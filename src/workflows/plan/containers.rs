@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{anyhow, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::{Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Code;
@@ -14,16 +14,15 @@ use kraft_bridge_plan::generate::{BrokerFile, Options};
 use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
-use kraft_bridge_site::containers::deployment::{config_of, copy_of};
+use kraft_bridge_site::containers::deployment::config_of;
 use kraft_bridge_site::containers::images::{ImageChoice, Images};
 use kraft_bridge_site::containers::inspect::Inspected;
 use kraft_bridge_site::containers::{CONTROLLER_VOLUME, Deployment, Gateway, Location, running_brokers};
+use kraft_bridge_site::files::copy_of;
 use kraft_bridge_terminal::error_message;
 
+use super::controllers::{dedicated_ids, free_port};
 use super::{NewPlan, PlanRequest, draft, write};
-
-const FIRST_CONTROLLER_ID: i32 = 3000;
-const FIRST_CONTROLLER_PORT: u16 = 9093;
 
 /// Writes the plan for the brokers at `location`. Completes `request` with their files and the default controllers.
 pub(super) fn create(
@@ -44,21 +43,10 @@ pub(super) fn create(
     let mut new = complete_request(request, &deployment, &inspected, &staged)
         .and_then(|files| draft(request, files, jaas.as_deref()))
         .map_err(|error| anyhow!(error_message(&error).replace(&format!("{from}/"), "")))?;
-    // The operator has no file that could be edited later.
-    for node in &mut new.draft.manifest.nodes {
-        node.original = None;
-    }
+    new.forget_given_files(&staged, &path::absolute(directory)?.join("containers"));
     // A controller's container gets the files of a broker's.
     let findings = &mut new.generated.findings;
     findings.retain(|it| it.code != Code::ControllerFilesRequired);
-    let unwritten = Plan {
-        path: path::absolute(directory)?,
-        manifest: new.draft.manifest.clone(),
-        view: request.view.clone(),
-    };
-    for finding in findings {
-        finding.replace_path(&from, &unwritten.containers().to_string_lossy());
-    }
     let mut plan = write::write(directory, &new, &request.clients, Some(&staged))?;
     plan.view = deployment.view(&plan.containers(), &gateway);
     Ok((plan, new, gateway))
@@ -113,8 +101,7 @@ fn complete_request(
     if options.controllers.is_empty() && !files.iter().any(BrokerFile::uses_controllers) {
         let brokers = deployment.brokers.keys().copied().collect_vec();
         let ids = controller_ids(&brokers, has_combined_nodes(&deployment.location, options));
-        let port = (FIRST_CONTROLLER_PORT..=u16::MAX).find(|port| !ports.contains(port));
-        let port = port.context("no port is free; pass --controller")?;
+        let port = free_port(&ports)?;
         options.controllers = deployment
             .location
             .platform()
@@ -146,12 +133,7 @@ fn controller_ids(brokers: &[NodeId], is_combined: bool) -> Vec<NodeId> {
             .take(if brokers.len() < 3 { 1 } else { 3 })
             .collect();
     }
-    let count = if brokers.len() == 1 { 1 } else { 3 };
-    let ranges = (FIRST_CONTROLLER_ID..).step_by(1000);
-    let mut ranges = ranges.map(|first| (first..first + count).map(NodeId).collect_vec());
-    ranges
-        .find(|ids| !ids.iter().any(|id| brokers.contains(id)))
-        .unwrap_or_default()
+    dedicated_ids(brokers, if brokers.len() == 1 { 1 } else { 3 })
 }
 
 /// Inspects the running brokers, and adds or updates them.

@@ -3,6 +3,8 @@
 mod adopt;
 mod changes;
 mod containers;
+mod controllers;
+mod hosts;
 mod refresh;
 mod summary;
 mod versions;
@@ -29,6 +31,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
 use kraft_bridge_site::containers::{Gateway, Location};
 
+pub(crate) use self::hosts::HostOptions;
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
 pub(crate) use self::write::{hide_from_git, save_accepted};
@@ -38,9 +41,10 @@ use super::plan_check::check_plan_with;
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]
 pub(crate) struct PlanRequest {
-    /// Empty for containers, whose files are read from them.
+    /// Empty for hosts and containers, whose files are read from them.
     pub(crate) broker_configs: Vec<PathBuf>,
     pub(crate) images: Vec<ImageChoice>,
+    pub(crate) hosts: HostOptions,
     pub(crate) from: Option<String>,
     pub(crate) zookeeper_jaas: Option<PathBuf>,
     pub(crate) command_config: Option<PathBuf>,
@@ -63,6 +67,18 @@ struct NewPlan {
     zookeeper_jaas: Option<PathBuf>,
 }
 
+impl NewPlan {
+    /// Notes that the brokers' files are copies in `staged`, which will move to `target`. The operator does not edit them.
+    fn forget_given_files(&mut self, staged: &Path, target: &Path) {
+        for node in &mut self.draft.manifest.nodes {
+            node.original = None;
+        }
+        for finding in &mut self.generated.findings {
+            finding.replace_path(&staged.to_string_lossy(), &target.to_string_lossy());
+        }
+    }
+}
+
 /// Reads the cluster, writes the plan to `directory` completely or not at all, and checks it.
 ///
 /// # Errors
@@ -77,9 +93,11 @@ pub(crate) fn create_plan(
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
     write::check_unused(directory)?;
-    let (mut plan, new, _gateway) = match location {
-        Some(location) => containers::create(&mut request, location, directory)?,
-        None => create(&request, directory)?,
+    let (mut plan, new, _gateway) = match (location, request.hosts.access.take()) {
+        (Some(location), _) => containers::create(&mut request, location, directory)?,
+        (_, Some(access)) => hosts::create(&mut request, access, directory)
+            .map(|(plan, new)| (plan, new, Gateway::default()))?,
+        _ => create(&request, directory)?,
     };
     let (generated, adopted_in) = (new.generated, new.adopted_in);
     plan.manifest.accepted = accepted;
@@ -128,11 +146,7 @@ fn load_files(paths: &[PathBuf], jaas: Option<&Path>, view: &View) -> anyhow::Re
 /// Generates the files, or adopts those of a migration that has begun.
 fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> anyhow::Result<NewPlan> {
     let view = &request.view;
-    // The file may only have the credentials between brokers.
-    let jaas = match jaas {
-        Some(file) if has_zookeeper_credentials(file, view)? => Some(file),
-        _ => None,
-    };
+    let jaas = with_zookeeper_credentials(jaas, view)?;
     let (generated, mut draft, adopted_in) = if let Some(node) = adopt::detect(request, &files) {
         let (generated, draft, phase) = adopt::adopt(request, &files, node, jaas)?;
         (generated, draft, Some(phase))
@@ -150,6 +164,14 @@ fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> 
         draft,
         adopted_in,
         zookeeper_jaas: jaas.map(Path::to_owned),
+    })
+}
+
+/// Drops a JAAS file that has only the credentials between brokers.
+fn with_zookeeper_credentials<'a>(jaas: Option<&'a Path>, view: &View) -> anyhow::Result<Option<&'a Path>> {
+    Ok(match jaas {
+        Some(file) if has_zookeeper_credentials(file, view)? => Some(file),
+        _ => None,
     })
 }
 

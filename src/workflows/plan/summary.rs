@@ -72,7 +72,15 @@ impl Summary {
         } else {
             "static"
         };
-        let controllers = manifest.controllers().map(|node| node.id).join(", ");
+        let controllers = if self.report.hosts.is_empty() {
+            manifest.controllers().map(|node| node.id).join(", ")
+        } else {
+            manifest
+                .voters()
+                .iter()
+                .map(|(id, endpoint)| format!("{id}@{endpoint}"))
+                .join(", ")
+        };
         let mut fields = vec![
             ("cluster:", manifest.cluster_id.clone()),
             (
@@ -208,6 +216,9 @@ impl fmt::Display for Summary {
         writeln!(f, "{}", Terminal::stdout().fields(self.fields()))?;
         for change in &self.changes {
             writeln!(f, "{change}")?;
+        }
+        if !self.report.hosts.is_empty() {
+            writeln!(f, "`apply` will write on the hosts:\n{}", self.report.hosts)?;
         }
         if let Some(warning) = self.unavailable_topics() {
             writeln!(f, "{warning}")?;

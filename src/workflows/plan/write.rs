@@ -58,12 +58,12 @@ pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
         .with_context(|| format!("cannot create a directory in {}", parent.display()))
 }
 
-/// Reads the sources about `clients`, and writes the plan. `containers` is a directory in [`staging`] to move into it.
+/// Reads the sources about `clients`, and writes the plan. `staged` is a directory in [`staging`] to move into it.
 pub(super) fn write(
     directory: &Path,
     new: &NewPlan,
     clients: &ClientOptions,
-    containers: Option<&Path>,
+    staged: Option<&Path>,
 ) -> anyhow::Result<Plan> {
     let draft = &new.draft;
     let target = Plan {
@@ -92,8 +92,8 @@ pub(super) fn write(
     warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);
     write_new(&plan.warnings(), &serde_json::to_vec_pretty(&warnings)?)?;
     clients.save(&plan)?;
-    if let Some(staged) = containers {
-        rename(staged, &plan.containers())?;
+    if let Some((staged, name)) = staged.and_then(|it| Some((it, it.file_name()?))) {
+        rename(staged, &plan.path.join(name))?;
     }
     write_new(&plan.path.join(RUNBOOK), runbook(&plan, &target.path).as_bytes())?;
     sync_directory(&plan.path)?;

@@ -13,6 +13,8 @@ mod configs;
 #[macro_use]
 mod containers;
 #[macro_use]
+mod hosts;
+#[macro_use]
 mod kubernetes;
 #[macro_use]
 mod log_dirs;
@@ -108,6 +110,6 @@ const CHECK_STRAY: &str = "if this broker served the partition until it stopped,
 codes! {
     Code "The kind of a finding."
     [cluster topics configs security other_state config_files settings log_dirs
-     verification transactions applications containers kubernetes revert]
+     verification transactions applications hosts containers kubernetes revert]
 }
 codes! { BlockerCode "The kind of a blocker of an online migration." [online] }

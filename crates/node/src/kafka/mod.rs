@@ -3,6 +3,8 @@
 pub mod classes;
 pub mod command_line;
 pub mod jvm;
+pub mod references;
+pub mod variables;
 
 use std::collections::BTreeMap;
 use std::env;
@@ -65,4 +67,14 @@ pub fn apache_version(jar: &str) -> Option<KafkaVersion> {
         KafkaVersion(major @ 7.., minor, patch) if is_confluent => KafkaVersion(major - 4, minor, patch),
         version => version,
     })
+}
+
+/// Returns the feature release of a text that starts with a version of Java, such as 8 for `1.8.0_452`.
+pub fn java_release(version: &str) -> Option<u32> {
+    let version = version.strip_prefix("1.").unwrap_or(version);
+    version
+        .split(|char: char| !char.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
 }

@@ -9,7 +9,7 @@ use crate::kafka::command_line::is_main_class;
 use crate::kafka::jvm::Jvm;
 
 /// Reads the process `pid`; `None` if it does not run Apache Kafka.
-pub(super) fn read(pid: u32) -> io::Result<Option<Jvm>> {
+pub(crate) fn read(pid: u32) -> io::Result<Option<Jvm>> {
     let read =
         |name| fs::read(format!("/proc/{pid}/{name}")).map(|it| String::from_utf8_lossy(&it).into_owned());
     let (command_line, environment, limits) = (read("cmdline")?, read("environ")?, read("limits")?);

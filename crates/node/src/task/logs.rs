@@ -194,7 +194,7 @@ fn outputs(pid: u32) -> impl Iterator<Item = PathBuf> {
 }
 
 /// Returns the service in a process's control groups. A user can name only the groups below it.
-fn unit(groups: &str) -> Option<String> {
+pub(crate) fn unit(groups: &str) -> Option<String> {
     let name = |line: &str| {
         let name = line.split('/').skip(1).find(|it| !it.ends_with(".slice"))?;
         name.ends_with(".service").then(|| name.to_owned())

@@ -150,30 +150,33 @@ impl NodeProcess {
 
 /// Reads the configuration file of the process `pid` with the permissions of that process. Without one, it reads a
 /// file of this host. Config providers are not resolved.
-pub(super) fn read_config(pid: Option<u32>, path: &Path) -> anyhow::Result<Properties> {
-    let read = || {
-        let Some(pid) = pid else {
-            return read_regular(&open_handle(CWD, path, OFlags::empty())?);
-        };
-        let _root = act_as_root()?;
-        let (base, relative) = path
-            .strip_prefix("/")
-            .map_or(("cwd", path), |path| ("root", path));
-        let base = open_handle(CWD, format!("/proc/{pid}/{base}"), OFlags::DIRECTORY)?;
-        let _user = user_of(pid)?.act()?;
-        read_regular(&open_handle(base, relative, OFlags::empty())?)
+pub(crate) fn read_config(pid: Option<u32>, path: &Path) -> anyhow::Result<Properties> {
+    let content = match pid {
+        Some(pid) => read_as(pid, path, CONFIG_BYTES_MAX),
+        None => open_handle(CWD, path, OFlags::empty()).and_then(|it| read_regular(&it, CONFIG_BYTES_MAX)),
     };
     Ok(Properties::decode(
         path,
-        &read().map_err(FileError::at(path, "read"))?,
+        &content.map_err(FileError::at(path, "read"))?,
     )?)
 }
 
-fn read_regular(handle: &File) -> io::Result<Vec<u8>> {
+/// Reads a regular file as the process `pid` would.
+pub(crate) fn read_as(pid: u32, path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+    let _root = act_as_root()?;
+    let (base, relative) = path
+        .strip_prefix("/")
+        .map_or(("cwd", path), |path| ("root", path));
+    let base = open_handle(CWD, format!("/proc/{pid}/{base}"), OFlags::DIRECTORY)?;
+    let _user = user_of(pid)?.act()?;
+    read_regular(&open_handle(base, relative, OFlags::empty())?, bytes_max)
+}
+
+fn read_regular(handle: &File, bytes_max: u64) -> io::Result<Vec<u8>> {
     let (file, mut content) = (handle.metadata()?, Vec::new());
-    if !file.is_file() || file.len() > CONFIG_BYTES_MAX {
+    if !file.is_file() || file.len() > bytes_max {
         return Err(io::Error::other(format!(
-            "it is not a regular file of at most {CONFIG_BYTES_MAX} bytes"
+            "it is not a regular file of at most {bytes_max} bytes"
         )));
     }
     let opened = File::open(format!("/proc/self/fd/{}", handle.as_raw_fd()))?;
@@ -181,7 +184,7 @@ fn read_regular(handle: &File) -> io::Result<Vec<u8>> {
 }
 
 /// Returns the real user of a process, which a set-user-id program does not change.
-pub(super) fn user_of(pid: u32) -> io::Result<User> {
+pub(crate) fn user_of(pid: u32) -> io::Result<User> {
     let status = fs::read(format!("/proc/{pid}/status"))?;
     let status = String::from_utf8_lossy(&status);
     let ids = |key: &str| {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_bridge_config::keys::{SASL_ENABLED_MECHANISMS, SSL_KEYSTORE_LOCATION};
-use kraft_bridge_config::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, View};
+use kraft_bridge_config::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_protocol::NodeId;
@@ -89,7 +89,7 @@ impl Cluster<'_> {
         }
         let mut checks = Vec::new();
         for (file, node, listener) in targets {
-            let client = ClientConfig::load(&file, &View::LOCAL)?;
+            let client = ClientConfig::load(&file, &self.plan.view)?;
             let (status, text) = self
                 .handshake(node, &listener, &client)
                 .await

@@ -1,7 +1,7 @@
 //! Checks that the new installation can load every configured class, including those that the started nodes do not use.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use itertools::Itertools;
 use kraft_bridge_node::kafka::classes::{class_path, interface};
@@ -30,7 +30,9 @@ impl Cluster<'_> {
     /// Returns one check for each plugin with problems, and one for all others.
     pub(super) async fn check_plugins(&self) -> anyhow::Result<Vec<Check>> {
         let jaas = self.plan.view.system_property("java.security.auth.login.config");
-        let jaas = jaas.map(PathBuf::from).or(self.plan.existing_zookeeper_jaas());
+        let jaas = jaas
+            .map(|path| self.plan.view.path(path.as_ref()))
+            .or(self.plan.existing_zookeeper_jaas());
         let mut plugins = BTreeMap::<Plugin, Vec<&PlannedNode>>::new();
         for node in self.planned {
             let modules = jaas.as_deref().and_then(|file| login_modules(node, file));

@@ -16,6 +16,7 @@ use kraft_bridge_tunnel::{Route, Target};
 
 use super::deployment::config_of;
 use super::{Deployment, Location, TaskContainer};
+use crate::systemd::Fleet;
 
 /// The tunnel through a temporary container, if the cluster needs one. Dropping it removes that container.
 #[derive(Debug, Default)]
@@ -29,8 +30,11 @@ impl Drop for Gateway {
     }
 }
 
-/// Connects a plan to its containers, if it has any, until the result is dropped.
+/// Gives a plan the copies of the brokers' files, and connects it to any containers until the result is dropped.
 pub fn attach(plan: &mut Plan) -> anyhow::Result<Gateway> {
+    if let Some(fleet) = Fleet::load(plan)? {
+        plan.view = fleet.view(&plan.hosts(), None);
+    }
     let Some(deployment) = Deployment::load(plan)? else {
         return Ok(Gateway::default());
     };

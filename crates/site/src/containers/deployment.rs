@@ -7,21 +7,17 @@
 //! view/             the same for all brokers, as this process reads them; the lowest id takes precedence
 //! ```
 
-use std::fs::{self, DirBuilder};
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
 use itertools::Itertools;
-use kraft_bridge_files::atomic_file::{FileError, parent, replace_with_mode, sync_parent};
-use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_files::atomic_file::parent;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_protocol::NodeId;
 
 use super::inspect::Inspected;
 use super::{Broker, Cluster, Deployment, Location, Platform};
-use crate::files::read;
+use crate::files::{below, copy_of, create_directories, read, update};
 
 const DEPLOYMENT: &str = "deployment.json";
 /// The timeout of the commands that have no `--hook-timeout`.
@@ -99,54 +95,4 @@ impl Deployment {
 /// Returns the path of the copy of a broker's configuration.
 pub fn config_of(directory: &Path, broker: &Broker) -> PathBuf {
     directory.join(format!("{}.properties", broker.name))
-}
-
-/// Returns the path of the copy of a file in a broker's container.
-pub fn copy_of(directory: &Path, broker: NodeId, path: &Path) -> PathBuf {
-    below(directory.join(format!("brokers/{broker}")), path)
-}
-
-/// Resolves `path` as if `root` were the root directory.
-fn below(root: PathBuf, path: &Path) -> PathBuf {
-    let mut relative = PathBuf::new();
-    for component in path.components() {
-        match component {
-            Component::Normal(name) => relative.push(name),
-            Component::ParentDir => _ = relative.pop(),
-            _ => {}
-        }
-    }
-    root.join(relative)
-}
-
-/// Writes a private file unless it has this content. Returns true if it was written.
-fn update(path: &Path, content: &[u8]) -> Result<bool, FileError> {
-    if fs::read(path).is_ok_and(|old| old == content) {
-        return Ok(false);
-    }
-    create_directories(parent(path))?;
-    replace_with_mode(path, content, FILE_MODE).map(|()| true)
-}
-
-/// Creates a directory and its missing parents, all private.
-pub(super) fn create_directories(path: &Path) -> Result<(), FileError> {
-    let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
-    created.map_err(FileError::at(path, "create"))?;
-    sync_parent(path)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn copy_stays_in_the_directory_of_its_broker() {
-        let copy = |path| copy_of(Path::new("/plan"), NodeId(1), Path::new(path));
-
-        assert_eq!(
-            copy("/opt/bin/../store.jks"),
-            Path::new("/plan/brokers/1/opt/store.jks")
-        );
-        assert_eq!(copy("/../../store.jks"), Path::new("/plan/brokers/1/store.jks"));
-    }
 }

@@ -8,9 +8,9 @@ use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_plan::sequencer::{NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use serde::Serialize;
 
 use super::{Broker, Cluster, Exec, Workload};
+use crate::Deliverables;
 
 /// A container that runs, and may be a broker.
 pub struct Candidate {
@@ -35,21 +35,6 @@ pub struct TaskContainer {
     pub(crate) bundle: PathBuf,
     /// The command that removes a temporary container. It runs when this value is dropped.
     pub(crate) removal: Option<Command>,
-}
-
-/// The files that describe the cluster after a run.
-#[derive(Debug, Serialize)]
-pub struct Deliverables {
-    /// The files that the user can commit.
-    pub public: Vec<PathBuf>,
-    /// The files and directories with secrets.
-    pub secret: Vec<PathBuf>,
-    /// The directories from which Compose services read their settings.
-    pub settings: Vec<PathBuf>,
-    /// The directory with the definitions from before the migration.
-    pub originals: PathBuf,
-    /// The remaining manual work, such as a service that still refers to ZooKeeper.
-    pub findings: Vec<Finding>,
 }
 
 /// A Compose project or a StatefulSet. The platform itself stores what each node is to run, so every method can be

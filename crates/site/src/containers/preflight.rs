@@ -15,9 +15,9 @@ use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_terminal::error_message;
 
 use super::check::check_workload;
-use super::deployment::copy_of;
 use super::inspect::{Inspected, inspect};
 use super::{Cluster, Platform};
+use crate::files::copy_of;
 use crate::process::concurrently;
 
 /// Inspects the running brokers among the containers whose names are selected, and orders them by id.

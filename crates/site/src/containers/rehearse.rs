@@ -15,7 +15,7 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_terminal::signal::interruption;
 use kraft_bridge_terminal::{Output, Terminal};
 
-use super::references::{self, SEPARATORS, ValueSource};
+use super::references::{self, ValueSource};
 use super::transfer::{self, Files};
 use super::workload::command_line;
 use super::{Broker, Cluster, Exec, TaskContainer, bundle, check, exec};
@@ -163,16 +163,12 @@ fn relocate(config: &[u8], broker: &Broker, first: &Broker, stores: &Path) -> an
             .map(|(path, file)| (path.clone(), file.content.clone()));
         settings = references::resolve(&settings, &broker.environment, &files.collect());
     }
-    let moved = |word: &str| {
-        if differs(broker, first, Path::new(word.trim_end_matches(SEPARATORS))) {
-            format!("{}{word}", stores.display())
-        } else {
-            word.to_owned()
-        }
+    let moved = |path: &Path| {
+        differs(broker, first, path).then(|| format!("{}{}", stores.display(), path.display()).into())
     };
     settings
         .values_mut()
-        .for_each(|value| *value = value.split_inclusive(SEPARATORS).map(moved).collect());
+        .for_each(|value| *value = references::relocate(value, moved));
     Ok(kraft_bridge_node::kafka::encode(&settings).into_bytes())
 }
 

@@ -7,8 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Finding;
-use kraft_bridge_migration::znode::rfc3339;
-use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_protocol::NodeId;
@@ -18,7 +17,7 @@ use super::check::check_workload;
 use super::{Cluster, Deliverables, Deployment, Location, Workload};
 use crate::hook::Hosts;
 use crate::process::{concurrently, require_all};
-use crate::{Exchange, PerNode, Service, Site, Verb, files};
+use crate::{Exchange, PerNode, Service, Site, Verb};
 
 /// The number of containers in which a task is tried, because a pod can be deleted at any time.
 const ATTEMPTS_MAX: usize = 4;
@@ -108,10 +107,7 @@ impl Cluster<'_> {
 impl Site for Containers<'_> {
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
         let (cluster, nodes) = (self.cluster(), services.iter().map(|it| it.node.id).collect_vec());
-        for service in services {
-            let line = format!("--- {} {} {}\n", rfc3339(wall()), verb.name(), service.program);
-            files::append(&files::node_log(cluster.plan, service.node), &line)?;
-        }
+        services.iter().try_for_each(|it| it.log(cluster.plan, verb))?;
         if !self.is_backed_up.get() {
             self.deployment.back_up()?;
             self.is_backed_up.set(true);

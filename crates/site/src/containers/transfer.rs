@@ -9,8 +9,7 @@ use kraft_bridge_plan::quoted;
 
 use super::exec::{self, Exec};
 
-/// The contents of files, by path.
-pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
+pub(super) use super::references::Files;
 
 /// Splits stdin into files. The arguments are a new directory, the total size, and each file's name and size.
 /// `head` may read more than it prints, so it cannot take the files from the pipe. BusyBox's `head` and `wc`

@@ -6,41 +6,20 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use kraft_bridge_node::kafka::jvm::{
-    DEFAULT_TUNING, HEAP_OPTIONS, NO_DNS_CACHE, RELEASE_SPECIFIC, size_bytes,
+use kraft_bridge_node::kafka::jvm::{DEFAULT_TUNING, NO_DNS_CACHE};
+use kraft_bridge_node::kafka::variables::{
+    HEAP, JMX_PORT, RMI_HOST, TUNING, controller_heap, is_exportable, variable_of,
 };
+pub(super) use kraft_bridge_node::kafka::variables::{JMX, LOG_DIR, OPTIONS, Variables, option};
 
-/// Names and values of environment variables.
-pub(super) type Variables = BTreeMap<String, String>;
-
-pub(super) const OPTIONS: &str = "KAFKA_OPTS";
-pub(super) const JMX: &str = "KAFKA_JMX_OPTS";
-pub(super) const LOGGING: &str = "KAFKA_LOG4J_OPTS";
-pub(super) const LOG_DIR: &str = "LOG_DIR";
-const HEAP: &str = "KAFKA_HEAP_OPTS";
-const TUNING: &str = "KAFKA_JVM_PERFORMANCE_OPTS";
 /// Marks a process that kraft-bridge started, and lists the variables that a later plan must keep.
 pub(super) const CARRIED: &str = "KRAFT_BRIDGE_VARIABLES";
 
 /// A directory for Kafka's own logs that any user can create. `/tmp/kafka-logs` is the default for data.
 const LOG_DIR_DEFAULT: &str = "/tmp/kafka-server-logs";
-const CONTROLLER_HEAP_MAX_GIB: u64 = 2;
-const RMI_HOST: &str = "-Djava.rmi.server.hostname=";
-const JMX_PORT: &str = "-Dcom.sun.management.jmxremote.port=";
 /// Lets a newer Java start with the operator's options for a collector that it no longer has.
 const IGNORE_UNKNOWN: &str = "-XX:+IgnoreUnrecognizedVMOptions";
 
-/// The variable of the options with each prefix. The first row that matches applies.
-#[rustfmt::skip]
-const PREFIXES: [(Option<&str>, &[&str]); 7] = [
-    (None, &RELEASE_SPECIFIC),
-    (None, &[JMX_PORT]),
-    (Some(HEAP), &HEAP_OPTIONS),
-    (Some(JMX), &["-Dcom.sun.management.", RMI_HOST]),
-    (Some(LOGGING), &["-Dlog4j.configuration", "-Dlog4j2.configuration"]),
-    (Some(TUNING), &["-X", "-Djava.awt.headless="]),
-    (Some(OPTIONS), &["-D", "-javaagent:", "-agentpath:", "-agentlib:", "--add-"]),
-];
 /// Variables that the JVM reads, and that are kept even if the image or its entrypoint set them.
 const READ_BY_JAVA: [&str; 6] = [
     "TZ",
@@ -75,10 +54,7 @@ pub(super) fn from_options(options: &[String], addresses: &[String]) -> Variable
         let is_own = option
             .strip_prefix(RMI_HOST)
             .is_some_and(|host| addresses.iter().any(|it| it == host));
-        let row = PREFIXES
-            .iter()
-            .find(|(_, prefixes)| prefixes.iter().any(|it| option.starts_with(it)));
-        if let Some((Some(name), _)) = row.filter(|_| !is_own) {
+        if let Some(name) = variable_of(&option).filter(|_| !is_own) {
             let group = groups.entry(name).or_default();
             group.retain(|earlier| *earlier != option);
             group.push(option);
@@ -126,13 +102,6 @@ fn is_inheritable(name: &str) -> bool {
     is_exportable(name) && !is_for_entrypoint && !NOT_CARRIED.contains(&name)
 }
 
-/// Returns true if a shell can set the variable, and it is not one that every container has its own value of.
-fn is_exportable(name: &str) -> bool {
-    name.starts_with(|first: char| !first.is_ascii_digit())
-        && name.chars().all(|it| it == '_' || it.is_ascii_alphanumeric())
-        && !matches!(name, "PATH" | "HOSTNAME")
-}
-
 /// Returns the variables of a new container of a broker, or of a dedicated controller that is modeled on it.
 pub(super) fn for_node(broker: &Variables, is_broker: bool) -> Variables {
     let mut variables = broker.clone();
@@ -145,12 +114,8 @@ pub(super) fn for_node(broker: &Variables, is_broker: bool) -> Variables {
                 .filter(|option| !option.starts_with(RMI_HOST))
                 .join(" ");
         }
-        if let Some(heap) = variables.get_mut(HEAP)
-            && option(heap, "-Xmx")
-                .and_then(size_bytes)
-                .is_none_or(|bytes| bytes > CONTROLLER_HEAP_MAX_GIB << 30)
-        {
-            *heap = format!("-Xmx{CONTROLLER_HEAP_MAX_GIB}G");
+        if let Some(heap) = variables.get_mut(HEAP) {
+            *heap = controller_heap(heap);
         }
     }
     variables
@@ -169,14 +134,6 @@ pub(super) fn disable_dns_cache(variables: &mut Variables) {
         let options = variables.entry(OPTIONS.to_owned()).or_default();
         *options = format!("{options} {NO_DNS_CACHE}").trim_start().to_owned();
     }
-}
-
-/// Returns the rest of the last option that starts with `prefix`.
-pub(super) fn option<'a>(options: &'a str, prefix: &str) -> Option<&'a str> {
-    options
-        .split_whitespace()
-        .rev()
-        .find_map(|option| option.strip_prefix(prefix))
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ use kraft_bridge_site::containers::images::ImageChoice;
 
 use self::read::{Reader, Seen};
 use self::summary::Refreshed;
+use super::hosts::{HostOptions, HostRefresh};
 use super::{changes, containers, load_files};
 use crate::workflows::clients::{ClientOptions, Clients};
 use crate::workflows::plan_check::check_plan_with;
@@ -38,6 +39,7 @@ pub(crate) struct RefreshRequest {
     pub(crate) controller_log_dir: Option<String>,
     pub(crate) accepted: Vec<Acceptance>,
     pub(crate) images: Vec<ImageChoice>,
+    pub(crate) hosts: HostOptions,
     pub(crate) from: Option<String>,
     pub(crate) upgrades_after_finalize: bool,
     pub(crate) clients: ClientOptions,
@@ -64,6 +66,7 @@ pub(crate) fn refresh_plan(
     let mut plan = Plan::load(directory)?;
     let mut log_dir = request.controller_log_dir.clone();
     let has_new_containers = containers::refresh(&plan, &request.images, &mut log_dir)?;
+    let mut hosts = HostRefresh::begin(&plan, &request.hosts)?;
     let _gateway = attach(&mut plan)?;
     let (old, position) = (Draft::load(&plan)?, position(&plan.manifest, journal.entries())?);
     let mut changes = Changes {
@@ -78,6 +81,7 @@ pub(crate) fn refresh_plan(
         processes,
     };
     let mut seen = reader.cluster(&position, &mut changes)?;
+    changes.files.extend(hosts.add_brokers(&plan, &seen.cluster)?);
     membership::check_removed(&plan, request, &position, &seen)?;
     changes.removed.clone_from(&request.removed);
     changes.controllers = Some(membership::controllers(&plan, request, &position, &seen)?);
@@ -113,11 +117,13 @@ pub(crate) fn refresh_plan(
         ..plan.clone()
     };
     let clients = Clients::load(&plan)?.update(&unwritten, &position, &request.clients)?;
+    hosts.place(&new.manifest)?;
     result.previous = commit::commit(&plan, &old, &new, cluster)?;
     clients.save(&plan)?;
 
     plan.manifest = Plan::load(directory)?.manifest;
     containers::forget_removed(&plan)?;
+    result.has_new_hosts = hosts.save(&plan)?;
     result.describe(
         &plan,
         changes::between(&old, &new),

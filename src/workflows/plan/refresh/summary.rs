@@ -48,6 +48,9 @@ pub(crate) struct Refreshed {
     /// True if the images, or the files that were copied from the containers, have changed.
     #[serde(skip)]
     pub(super) has_new_containers: bool,
+    /// True if the archives or the processes of the brokers have changed.
+    #[serde(skip)]
+    pub(super) has_new_hosts: bool,
 }
 
 fn located(node: &Node) -> String {
@@ -68,6 +71,7 @@ impl Refreshed {
             is_rejected: false,
             needs_rollback: false,
             has_new_containers: false,
+            has_new_hosts: false,
             previous: None,
             changes: Vec::new(),
             next: Vec::new(),
@@ -142,6 +146,7 @@ impl Refreshed {
                 "refreshed the plan; its previous version is in {}",
                 quoted(previous)
             ),
+            None if self.has_new_hosts => "refreshed the hosts and the archives".to_owned(),
             None if self.has_new_containers => {
                 "refreshed the images and the files of the containers".to_owned()
             }

@@ -11,10 +11,10 @@ use kraft_bridge_files::private::FILE_MODE;
 use serde_json::Value;
 
 use super::{Project, definition, text};
-use crate::containers::deployment::create_directories;
 use crate::containers::exec::{COMMAND_TIMEOUT, output};
 use crate::containers::json::entries;
 use crate::containers::yaml;
+use crate::files::create_directories;
 use crate::files::read_optional;
 
 /// The subdirectory of the originals that receives the files after each edit.

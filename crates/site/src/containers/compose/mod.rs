@@ -264,7 +264,8 @@ impl Platform for Project {
             public: self.files.clone(),
             secret: vec![self.directory.join(PRIVATE_DIRECTORY)],
             settings,
-            originals: self.originals.clone(),
+            originals: Some(self.originals.clone()),
+            hosts: None,
             findings,
         })
     }

@@ -13,8 +13,8 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 
 use super::engine::Container;
 use super::{CONFIG_MOUNT, PRIVATE_DIRECTORY, Project};
-use crate::containers::deployment::create_directories;
 use crate::containers::{Workload, variables};
+use crate::files::create_directories;
 
 pub(super) const PROPERTIES: &str = "server.properties";
 const ENVIRONMENT: &str = "environment.sh";

@@ -64,7 +64,7 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
     assert_eq!(broker.unused_stores, [root.join("unused")]);
     assert_eq!(
         broker.environment.keys().collect_vec(),
-        [variables::LOGGING, variables::OPTIONS]
+        [kraft_bridge_node::kafka::variables::LOGGING, variables::OPTIONS]
     );
 }
 

@@ -53,7 +53,8 @@ impl StatefulSet {
             public,
             secret,
             settings: Vec::new(),
-            originals,
+            originals: Some(originals),
+            hosts: None,
             findings,
         })
     }

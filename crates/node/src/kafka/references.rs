@@ -1,28 +1,32 @@
 //! The files and variables that a configuration or a JVM option refers to.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::keys::CONFIG_PROVIDERS;
-use kraft_bridge_node::kafka::{Settings, is_store};
 use kraft_bridge_protocol::properties;
 
-use super::transfer::Files;
 use super::variables::Variables;
+use super::{Settings, is_store};
+
+/// The contents of files by their paths.
+pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// The characters around a path in a list, a JAAS entry or a JVM option.
-pub(super) const SEPARATORS: [char; 11] = [' ', '\t', '\r', '\n', '"', '\'', '=', ',', ';', ':', '}'];
+const SEPARATORS: [char; 11] = [' ', '\t', '\r', '\n', '"', '\'', '=', ',', ';', ':', '}'];
 
 /// The place from which one of Kafka's config providers takes a value.
-pub(super) enum ValueSource<'a> {
+pub enum ValueSource<'a> {
+    /// An environment variable.
     Variable(&'a str),
     /// A properties file and a key.
     Property(PathBuf, &'a str),
+    /// The content of a file.
     File(PathBuf),
 }
 
 /// Returns each `${…}` that one of Kafka's config providers resolves, with its source.
-pub(super) fn references(settings: &Settings) -> impl Iterator<Item = (String, ValueSource<'_>)> {
+pub fn references(settings: &Settings) -> impl Iterator<Item = (String, ValueSource<'_>)> {
     let starts = settings.values().flat_map(|value| value.split("${").skip(1));
     starts.filter_map(|start| {
         let (reference, _) = start.split_once('}')?;
@@ -38,8 +42,8 @@ pub(super) fn references(settings: &Settings) -> impl Iterator<Item = (String, V
     })
 }
 
-/// Returns the settings with the values from one container's variables and files.
-pub(super) fn resolve(settings: &Settings, variables: &Variables, files: &Files) -> Settings {
+/// Returns the settings with the values from one broker's variables and files.
+pub fn resolve(settings: &Settings, variables: &Variables, files: &Files) -> Settings {
     let lookup = |source| match source {
         ValueSource::Variable(name) => variables.get(name).cloned(),
         ValueSource::Property(path, key) => properties::decode(files.get(&path)?).ok()?.remove(key),
@@ -57,7 +61,7 @@ pub(super) fn resolve(settings: &Settings, variables: &Variables, files: &Files)
 }
 
 /// Returns the key stores, the trust stores and the files of the config providers.
-pub(super) fn stores(settings: &Settings) -> BTreeSet<PathBuf> {
+pub fn stores(settings: &Settings) -> BTreeSet<PathBuf> {
     let values = settings
         .iter()
         .filter(|(key, _)| is_store(key))
@@ -74,7 +78,7 @@ pub(super) fn stores(settings: &Settings) -> BTreeSet<PathBuf> {
 }
 
 /// Returns the words that may be the absolute path of an input. They may also be parts of secrets.
-pub(super) fn paths<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet<PathBuf> {
+pub fn paths<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet<PathBuf> {
     let words = texts.into_iter().flat_map(|text| text.split(SEPARATORS));
     // In a URL, two slashes precede the host, which is empty for a file.
     let paths = words.map(|word| Path::new(word.strip_prefix("//").unwrap_or(word)));
@@ -86,6 +90,20 @@ pub(super) fn paths<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet
                 .is_some_and(|it| it == "log" || it == "hprof" || it == "jfr")
     };
     paths.filter(is_input).map(Path::to_owned).collect()
+}
+
+/// Replaces each absolute path in a text for which `moved` returns another.
+pub fn relocate(text: &str, moved: impl Fn(&Path) -> Option<PathBuf>) -> String {
+    let replace = |part: &str| {
+        let word = part.trim_end_matches(SEPARATORS);
+        let path = Some(Path::new(word))
+            .filter(|it| it.is_absolute())
+            .and_then(&moved);
+        path.map_or(part.to_owned(), |path| {
+            format!("{}{}", path.display(), &part[word.len()..])
+        })
+    };
+    text.split_inclusive(SEPARATORS).map(replace).collect()
 }
 
 #[cfg(test)]

@@ -1,0 +1,19 @@
+//! Codes about hosts with systemd.
+
+macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
+    "Hosts", DEFAULT:
+
+    HostNotReady = "host-not-ready", Blocker(Never("a node would not start")),
+        summary: "a host cannot be reached, or a node cannot be installed or started on it",
+        impact: "the migration would fail after it has begun",
+        fix: "correct the cause that the finding names";
+    JarsNotMigrated = "jars-not-migrated", Warning,
+        summary: "a broker's installation has jars that are not part of Apache Kafka, and that its settings do not name",
+        impact: "the new release gets only the jars with a class that the settings name, so a plugin may lack a library",
+        fix: "run `kraft-bridge rehearse`. If a jar is needed, add it to `libs` in the archive, and pass that to \
+            `kraft-bridge plan --refresh PLAN --kafka-archive FILE`";
+    HostNotCleanedUp = "host-not-cleaned-up", Warning,
+        summary: "the temporary files of the migration were not removed from a host",
+        impact: "a reboot of that host can start ZooKeeper or an obsolete controller",
+        fix: "correct the cause, and run the same command again";
+}}}

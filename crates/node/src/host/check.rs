@@ -1,0 +1,206 @@
+//! Checks that a node can start. Changes nothing, and the node may be running.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file::parent;
+use kraft_bridge_files::user::{User, nearest_existing};
+use kraft_bridge_terminal::error_message;
+use rustix::fs::{StatVfsMountFlags, statvfs};
+use serde::{Deserialize, Serialize};
+
+use super::install::has_bridge;
+use super::ledger::{LEDGER, Ledger};
+use super::model::{BRIDGE_HOME, DROP_IN, Definition, Software, UNITS};
+use super::render::HOLD_DROP_IN;
+use super::service::Resolved;
+use super::survey::listening_ports;
+use super::systemctl::Properties;
+use super::{environment, java, render};
+
+/// The space that must remain for units, configuration files and logs.
+const RESERVE_BYTES: u64 = 4 << 20;
+/// The user that tries Java on a host where Kafka's does not exist yet.
+const OVERFLOW_ID: u32 = 65534;
+
+/// Checks the definitions of one node.
+#[derive(Serialize, Deserialize)]
+pub struct Check(pub Vec<Definition>);
+
+/// The state of a host for one definition.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Readiness {
+    /// The reason why the node cannot be installed or started, with the fix.
+    pub problem: Option<String>,
+    /// True if its release or its program is not installed yet.
+    pub lacks_software: bool,
+    /// A controller's user, if it does not exist yet.
+    pub new_user: Option<String>,
+    /// The files and directories that its installation, stop and start write.
+    pub paths: BTreeSet<PathBuf>,
+    /// Its start command.
+    pub command: String,
+}
+
+impl Check {
+    pub(super) fn run(self) -> anyhow::Result<Vec<Readiness>> {
+        let (ledger, mut missing) = (Ledger::read()?, BTreeSet::new());
+        let check = |definition: &Definition| {
+            let mut readiness = Readiness::default();
+            let result = readiness.check_software(definition, &mut missing);
+            let result = result.and_then(|()| readiness.check_start(definition, &ledger));
+            Readiness {
+                problem: result.err().map(|error| error_message(&error)),
+                ..readiness
+            }
+        };
+        Ok(self.0.iter().map(check).collect())
+    }
+}
+
+impl Readiness {
+    /// `missing` has the directories and sizes of the software that the earlier definitions need.
+    fn check_software(
+        &mut self,
+        definition: &Definition,
+        missing: &mut BTreeSet<(PathBuf, u64)>,
+    ) -> anyhow::Result<()> {
+        let (home, bytes) = match &definition.software {
+            Software::Release(archive) if !archive.is_installed()? => {
+                (archive.home(), archive.unpacked_bytes)
+            }
+            Software::Bridge(_) if !has_bridge()? => {
+                (BRIDGE_HOME.into(), env::current_exe()?.metadata()?.len())
+            }
+            _ => return Ok(()),
+        };
+        self.lacks_software = true;
+        self.paths.insert(home.clone());
+        missing.insert((home.clone(), bytes));
+        let flags = statvfs(nearest_existing(&home))?.f_flag;
+        ensure!(
+            !flags.contains(StatVfsMountFlags::NOEXEC),
+            "/opt is mounted with noexec; mount it without"
+        );
+        require_space(&home, missing.iter().map(|(_, bytes)| bytes).sum())
+    }
+
+    fn check_start(&mut self, definition: &Definition, ledger: &Ledger) -> anyhow::Result<()> {
+        let (resolved, user) = (
+            Resolved::new(definition, ledger)?,
+            definition.broker.account.find()?,
+        );
+        self.new_user = user.is_none().then(|| definition.broker.account.user.clone());
+        self.command = resolved.command.join(" ");
+        self.paths.extend(
+            resolved
+                .files
+                .iter()
+                .map(|it| it.path.clone())
+                .chain(definition.copies()),
+        );
+        self.paths.extend(
+            definition
+                .directories()
+                .into_iter()
+                .chain([render::hold(&definition.unit).path, LEDGER.into()]),
+        );
+        self.paths.iter().try_for_each(|path| require_space(path, 0))?;
+        ledger.require_unclaimed(definition, &resolved.files)?;
+        let shown = Properties::of(&definition.unit)?;
+        match definition.controller() {
+            Some(_) => check_controller(definition, &resolved, &shown)?,
+            None => check_broker_unit(&definition.unit, &shown)?,
+        }
+        let user = user.unwrap_or(User {
+            uid: OVERFLOW_ID,
+            gid: OVERFLOW_ID,
+            groups: Vec::new(),
+        });
+        self.check_access(definition, &resolved, &user)?;
+        match definition.software {
+            Software::Bridge(_) => Ok(()),
+            _ => java::try_options(&resolved.java, &user, environment::options(&resolved.variables)),
+        }
+    }
+
+    /// Fails unless the user reaches the program, the configuration, the agents and the JAAS file.
+    fn check_access(&self, definition: &Definition, resolved: &Resolved, user: &User) -> anyhow::Result<()> {
+        let inputs = environment::options(&resolved.variables).filter_map(|option| {
+            let agent = option
+                .strip_prefix("-javaagent:")
+                .and_then(|it| it.split('=').next());
+            agent.or(option.strip_prefix("-Djava.security.auth.login.config="))
+        });
+        let program = Some(resolved.command[0].as_str()).filter(|_| !self.lacks_software);
+        let files = inputs
+            .chain(program)
+            .map(PathBuf::from)
+            .filter(|it| it.is_absolute() && !self.paths.contains(it));
+        // Looking up `.` requires the permission to enter the directory.
+        let directory = nearest_existing(parent(&definition.path(""))).join(".");
+        let (name, _user) = (&definition.broker.account.user, user.act()?);
+        for path in files.chain([directory]) {
+            fs::metadata(&path).with_context(|| format!("user {name} cannot reach {}", path.display()))?;
+        }
+        Ok(())
+    }
+}
+
+fn check_broker_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {
+    let state = shown.get("LoadState");
+    ensure!(
+        state == "loaded",
+        "{unit} is {state}; restore the unit, and run `systemctl daemon-reload`"
+    );
+    for path in shown
+        .files()
+        .skip(1)
+        .filter(|it| it.file_name() > Some(DROP_IN.as_ref()) && !it.ends_with(HOLD_DROP_IN))
+    {
+        ensure!(
+            !fs::read_to_string(&path)?.contains("ExecStart="),
+            "{} would take precedence over {DROP_IN}; give it a name that sorts earlier",
+            path.display()
+        );
+    }
+    Ok(())
+}
+
+fn check_controller(definition: &Definition, resolved: &Resolved, shown: &Properties) -> anyhow::Result<()> {
+    let (unit, file) = (&definition.unit, shown.get("FragmentPath"));
+    ensure!(
+        file.is_empty() || parent(file.as_ref()) == Path::new(UNITS),
+        "{file} already defines {unit}; remove it, or choose another host with --controller"
+    );
+    let runs_kafka = shown.get("MainPID") != "0" && !shown.get("ExecStart").contains(BRIDGE_HOME);
+    let taken = &environment::ports(&resolved.variables) & &listening_ports();
+    ensure!(
+        taken.is_empty() || runs_kafka || matches!(definition.software, Software::Bridge(_)),
+        "port {} is in use, but the controller's agent or JMX needs it; stop the process that listens there",
+        itertools::join(taken, " and ")
+    );
+    Ok(())
+}
+
+fn require_space(path: &Path, bytes: u64) -> anyhow::Result<()> {
+    let existing = nearest_existing(path);
+    let (status, name) = (statvfs(existing)?, existing.display());
+    ensure!(
+        !status.f_flag.contains(StatVfsMountFlags::RDONLY),
+        "{name} is read-only; mount it for writing"
+    );
+    let (free, needed) = (
+        status.f_bavail.saturating_mul(status.f_frsize),
+        bytes + RESERVE_BYTES,
+    );
+    ensure!(
+        free >= needed,
+        "{name} has {} MiB free, and needs {} MiB; make room",
+        free >> 20,
+        needed >> 20
+    );
+    Ok(())
+}

@@ -1,0 +1,111 @@
+//! Removes a unit's dependencies on ZooKeeper. A drop-in cannot do that, so the unit's own files change.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use kraft_bridge_files::atomic_file::FileError;
+
+use super::ledger::{File, Ledger};
+use super::model::{UNITS, drop_in};
+use super::render::ZOOKEEPER_DROP_IN;
+use super::survey::Process;
+use super::systemctl::Properties;
+
+/// The directives through which one unit starts or stops another. `After=` alone has no such effect.
+const DIRECTIVES: [&str; 6] = ["Requires", "Requisite", "BindsTo", "PartOf", "Wants", "Upholds"];
+
+/// Returns the unit's files that depend on ZooKeeper, without those dependencies, and the units that they named.
+pub(super) fn remove(unit: &str, ledger: &Ledger) -> anyhow::Result<(Vec<File>, BTreeSet<String>)> {
+    let servers = Vec::from_iter(
+        Process::list()?
+            .into_iter()
+            .filter(Process::is_zookeeper)
+            .filter_map(|it| it.unit),
+    );
+    let is_zookeeper = |name: &str| name.contains("zookeeper") || servers.iter().any(|it| it == name);
+    let (mut files, mut removed) = (Vec::new(), BTreeSet::new());
+    // After an interruption, systemd can list a drop-in that no longer exists.
+    for path in Properties::of(unit)?
+        .files()
+        .filter(|it| it.exists() && !it.ends_with(ZOOKEEPER_DROP_IN))
+    {
+        let text = fs::read(&path).map_err(FileError::at(&path, "read"))?;
+        let text = String::from_utf8_lossy(&text);
+        let (edited, target) = (strip(&text, is_zookeeper, &mut removed), editable(&path, unit));
+        if edited != text || ledger.is_edited(unit, &target) {
+            files.push(File::edit_of(&path, target, edited)?);
+        }
+    }
+    Ok((files, removed))
+}
+
+/// Returns the file itself, or the one that overrides the file of a package or the template of several instances.
+fn editable(path: &Path, unit: &str) -> PathBuf {
+    match path.file_name().and_then(|it| it.to_str()) {
+        Some(name) if name.ends_with(".conf") => drop_in(unit, name),
+        _ => Path::new(UNITS).join(unit),
+    }
+}
+
+fn strip(text: &str, is_zookeeper: impl Fn(&str) -> bool, removed: &mut BTreeSet<String>) -> String {
+    let lines = Vec::from_iter(text.split_inclusive('\n'));
+    let entries = lines
+        .chunk_by(|line, _| line.ends_with("\\\n"))
+        .map(<[&str]>::concat);
+    let edit = |entry: String| {
+        let (key, value) = entry.split_once('=').unwrap_or_default();
+        let words = value.split_whitespace().filter(|it| *it != "\\");
+        let (dropped, kept): (Vec<_>, Vec<_>) = words.partition(|it| is_zookeeper(it));
+        let has_port = value
+            .split(|it: char| !it.is_alphanumeric())
+            .any(|it| it == "2181");
+        match key.trim() {
+            // Such a command waits for ZooKeeper.
+            "ExecStartPre" if has_port => String::new(),
+            key if DIRECTIVES.contains(&key) && !dropped.is_empty() => {
+                removed.extend(dropped.into_iter().map(str::to_owned));
+                if kept.is_empty() {
+                    String::new()
+                } else {
+                    format!("{key}={}\n", kept.join(" "))
+                }
+            }
+            _ => entry.clone(),
+        }
+    };
+    entries.map(edit).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_dependencies_on_zookeeper_are_removed() {
+        let text = "[Unit]\n# Requires=zk.service\nRequires = a.mount \\\n  zk.service\nPartOf=zk.service\nAfter=zk.service\n\
+                    [Service]\nExecStartPre=/bin/nc -z localhost 2181\nExecStartPre=/bin/true";
+        let mut removed = BTreeSet::new();
+        assert_eq!(
+            strip(text, |name| name == "zk.service", &mut removed),
+            "[Unit]\n# Requires=zk.service\nRequires=a.mount\nAfter=zk.service\n[Service]\nExecStartPre=/bin/true"
+        );
+        assert_eq!(removed, ["zk.service".to_owned()].into());
+    }
+
+    #[test]
+    fn files_of_packages_and_templates_are_overridden() {
+        for (path, expected) in [
+            ("/lib/systemd/system/kafka@.service", "kafka@1.service"),
+            (
+                "/lib/systemd/system/kafka@.service.d/a.conf",
+                "kafka@1.service.d/a.conf",
+            ),
+        ] {
+            assert_eq!(
+                editable(Path::new(path), "kafka@1.service"),
+                Path::new(UNITS).join(expected)
+            );
+        }
+    }
+}

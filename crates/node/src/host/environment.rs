@@ -1,0 +1,278 @@
+//! The variables with which another start script runs the same JVM as a broker's old script, wrapper and unit did.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use itertools::Itertools;
+use kraft_bridge_protocol::endpoint::is_loopback;
+
+use super::model::{Broker, Controller, Definition};
+use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION};
+use crate::kafka::references::relocate;
+use crate::kafka::variables::{
+    HEAP, JMX, JMX_PORT, LOG_DIR, LOGGING, OPTIONS, RMI_HOST, TUNING, Variables, controller_heap,
+    is_exportable, variable_of,
+};
+
+const EXTRA: &str = "EXTRA_ARGS";
+const GC_LOG: &str = "KAFKA_GC_LOG_OPTS";
+const READ_BY_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+const READ_BY_SCRIPT: [&str; 7] = [HEAP, TUNING, GC_LOG, JMX, LOGGING, OPTIONS, EXTRA];
+const MANAGEMENT: &str = "-Dcom.sun.management.";
+const RMI_PORT: &str = "-Dcom.sun.management.jmxremote.rmi.port=";
+/// The JMX options that Kafka's scripts apply by default, after [`MANAGEMENT`].
+const DEFAULT_JMX: [&str; 4] = [
+    "jmxremote",
+    "jmxremote=true",
+    "jmxremote.authenticate=false",
+    "jmxremote.ssl=false",
+];
+/// The variables that systemd, a shell or Kafka's scripts set for one process.
+#[rustfmt::skip]
+const TRANSIENT: &[&str] = &[
+    "_", "CLASSPATH", "DAEMON_MODE", "HOME", "INVOCATION_ID", "JOURNAL_STREAM", "LOGNAME", "MAIL", "NOTIFY_SOCKET", "OLDPWD",
+    "PIDFILE", "PWD", "SHELL", "SHLVL", "TERM", "USER", "CREDENTIALS_DIRECTORY", "RUNTIME_DIRECTORY",
+];
+const TRANSIENT_PREFIXES: [&str; 5] = ["MEMORY_PRESSURE_", "SUDO_", "SYSTEMD_", "WATCHDOG_", "XDG_"];
+/// Parts of the `-XX` options of Java 8 that Java 17 rejects.
+#[rustfmt::skip]
+const REMOVED: [&str; 7] = ["CMS", "ConcMarkSweep", "ParNew", "PermSize", "GCLog", "+Print", "-Print"];
+/// Prefixes of the options that name a broker's own output, or a file that can contain its ports.
+#[rustfmt::skip]
+const ONLY_FOR_BROKER: [&str; 10] = [
+    "-Xlog", "-Dlog4j", LOG_DIR_OPTION, "-XX:HeapDumpPath", "-XX:ErrorFile", "-XX:StartFlightRecording", "-XX:NewSize",
+    "-XX:MaxNewSize", "-Djava.io.tmpdir", "-Dcom.sun.management.config.file",
+];
+/// The characters around a port in an option.
+const DELIMITERS: [char; 3] = ['=', ':', ','];
+
+/// Returns all variables of a broker.
+pub fn of_broker(broker: &Broker) -> Variables {
+    let mut variables = broker.variables.clone();
+    variables.retain(|name, _| {
+        is_exportable(name)
+            && !TRANSIENT.contains(&name.as_str())
+            && !starts_with_any(name, &TRANSIENT_PREFIXES)
+    });
+    // A script can also set a variable without exporting it.
+    let exported = BTreeSet::from_iter(options(&broker.variables));
+    let mut previous = None;
+    for option in broker.options.iter().filter(|it| !exported.contains(it.as_str())) {
+        if option.starts_with('-') {
+            previous = variable_of(option).or(option.starts_with(JMX_PORT).then_some(JMX));
+        }
+        if let Some(name) = previous {
+            *variables.entry(name.to_owned()).or_default() += &format!(" {option}");
+        }
+    }
+    edit_options(&mut variables, |option| {
+        (!is_added_by_script(broker, option)).then(|| option.to_owned())
+    });
+    let is_default = |it: &str| {
+        DEFAULT_TUNING.contains(&it)
+            || it
+                .strip_prefix(MANAGEMENT)
+                .is_some_and(|it| DEFAULT_JMX.contains(&it))
+    };
+    variables.retain(|name, value| broker.variables.contains_key(name) || !value.split(' ').all(is_default));
+    let logs = broker
+        .options
+        .iter()
+        .find_map(|it| it.strip_prefix(LOG_DIR_OPTION));
+    variables.extend(logs.map(|path| (LOG_DIR.to_owned(), path.to_owned())));
+    if !broker.plugins.is_empty() || broker.unit.variables.contains_key("CLASSPATH") {
+        variables.insert(
+            "CLASSPATH".to_owned(),
+            broker.plugins.iter().map(|it| it.display()).join(":"),
+        );
+    }
+    variables
+}
+
+/// Returns all variables of a dedicated controller. It shares no port and no output with the broker.
+pub(super) fn of_controller(definition: &Definition, controller: &Controller) -> Variables {
+    let mut variables = of_broker(&definition.broker);
+    let heap = controller_heap(
+        &options(&variables)
+            .filter(|it| starts_with_any(it, &HEAP_OPTIONS))
+            .join(" "),
+    );
+    let is_elsewhere = controller.copies.is_some();
+    edit_options(&mut variables, |option| {
+        let is_agent = starts_with_any(option, &AGENTS);
+        let is_dropped = starts_with_any(option, &HEAP_OPTIONS)
+            || starts_with_any(option, &ONLY_FOR_BROKER)
+            // The port of such an agent is its default, or is set in a file.
+            || (is_agent && ports_in(option).next().is_none())
+            || (is_elsewhere && (option.starts_with(RMI_HOST) || bound_host(option).is_some_and(is_own_address)));
+        (!is_dropped).then(|| shift_ports(option, controller.port_offset))
+    });
+    variables.retain(|name, value| !value.is_empty() && name != GC_LOG);
+    if let Some(port) = variables.get_mut("JMX_PORT") {
+        *port = shift(port, controller.port_offset);
+    }
+    for value in variables.values_mut() {
+        *value = relocate(value, |path| {
+            let mut copies = controller.copies.iter().flatten();
+            copies
+                .any(|copy| is_named(copy, path))
+                .then(|| definition.copy_of(path))
+        });
+    }
+    variables.insert(HEAP.to_owned(), heap);
+    variables.insert(LOG_DIR.to_owned(), definition.logs().display().to_string());
+    variables
+}
+
+/// Removes the options that Java 17 rejects.
+pub(super) fn modernize(variables: &mut Variables) {
+    edit_options(variables, |option| {
+        let name = option
+            .strip_prefix("-XX:")
+            .and_then(|it| it.split('=').next())
+            .unwrap_or_default();
+        (!REMOVED.iter().any(|part| name.contains(part))).then(|| option.to_owned())
+    });
+}
+
+/// Returns the JVM options in the variables.
+pub(super) fn options(variables: &Variables) -> impl Iterator<Item = &str> {
+    let names = READ_BY_JAVA.iter().chain(&READ_BY_SCRIPT);
+    names
+        .filter_map(|name| variables.get(*name))
+        .flat_map(|value| value.split_whitespace())
+}
+
+/// Returns the ports of the agents and of JMX.
+pub fn ports(variables: &Variables) -> BTreeSet<u16> {
+    options(variables)
+        .flat_map(ports_in)
+        .chain(variables.get("JMX_PORT").and_then(|it| port(it)))
+        .collect()
+}
+
+/// Returns the options of a broker that can name its input files.
+pub(super) fn inputs(broker: &Broker) -> impl Iterator<Item = &String> {
+    let own = broker
+        .options
+        .iter()
+        .filter(|it| !it.starts_with("-X") && !starts_with_any(it, &ONLY_FOR_BROKER));
+    READ_BY_JAVA
+        .iter()
+        .filter_map(|name| broker.variables.get(*name))
+        .chain(own)
+}
+
+/// Returns true if a broker's JVM options or class path name a file.
+pub fn is_input(broker: &Broker, file: &Path) -> bool {
+    let named = crate::kafka::references::paths(inputs(broker));
+    named
+        .iter()
+        .chain(&broker.plugins)
+        .any(|entry| is_named(file, entry))
+}
+
+/// Returns the path of a broker's JAAS file.
+pub fn jaas(broker: &Broker) -> Option<PathBuf> {
+    let options = inputs(broker).join(" ");
+    let value = crate::kafka::variables::option(&options, "-Djava.security.auth.login.config=")?;
+    Some(value.trim_start_matches('=').trim_start_matches("file:").into())
+}
+
+/// Returns the URL of a broker's JMX exporter or Jolokia agent, with `{host}` for its host.
+pub fn metrics_url(broker: &Broker) -> Option<String> {
+    let agents = inputs(broker)
+        .flat_map(|it| it.split_whitespace())
+        .filter(|it| it.starts_with("-javaagent:"));
+    let urls = agents.filter_map(|agent| {
+        let path = if agent.contains("port=") {
+            "jolokia"
+        } else {
+            "metrics"
+        };
+        Some(format!("http://{{host}}:{}/{path}", ports_in(agent).next()?))
+    });
+    urls.last()
+}
+
+/// Returns true if a path or an entry of a class path stands for `file`.
+fn is_named(file: &Path, entry: &Path) -> bool {
+    entry == file || (entry.ends_with("*") && entry.parent() == file.parent())
+}
+
+/// Returns true for an option that Kafka's scripts derive from an argument or from another variable.
+fn is_added_by_script(broker: &Broker, option: &str) -> bool {
+    let port = broker.variables.get("JMX_PORT");
+    let is_port = port.is_some_and(|port| {
+        [JMX_PORT, RMI_PORT]
+            .iter()
+            .any(|it| option.strip_prefix(it) == Some(port))
+    });
+    let is_log_dir = broker
+        .options
+        .iter()
+        .find(|it| it.starts_with(LOG_DIR_OPTION))
+        .is_some_and(|it| it == option);
+    option == "-daemon" || ((is_port || is_log_dir) && !options(&broker.unit.variables).contains(&option))
+}
+
+fn edit_options(variables: &mut Variables, edit: impl Fn(&str) -> Option<String>) {
+    for name in READ_BY_JAVA.iter().chain(&READ_BY_SCRIPT) {
+        if let Some(value) = variables.get_mut(*name) {
+            *value = value.split_whitespace().filter_map(&edit).join(" ");
+        }
+    }
+}
+
+/// Returns the host in `host=HOST`, or in an exporter's `HOST:PORT:FILE`.
+fn bound_host(option: &str) -> Option<&str> {
+    let named = option
+        .split_once("host=")
+        .and_then(|(_, rest)| rest.split(',').next());
+    let leading = || {
+        Some(
+            option
+                .split_once('=')?
+                .1
+                .split_once(&format!(":{}", ports_in(option).next()?))?
+                .0,
+        )
+    };
+    named.or_else(leading).filter(|_| can_listen(option))
+}
+
+fn is_own_address(host: &str) -> bool {
+    !is_loopback(host) && !["0.0.0.0", "*", "[::]"].contains(&host)
+}
+
+fn can_listen(option: &str) -> bool {
+    starts_with_any(option, &AGENTS) || option.starts_with(MANAGEMENT)
+}
+
+fn ports_in(option: &str) -> impl Iterator<Item = u16> {
+    option
+        .split(DELIMITERS)
+        .filter(|_| can_listen(option))
+        .filter_map(port)
+        .take(1)
+}
+
+fn shift_ports(option: &str, offset: u16) -> String {
+    let shifted = |part: &str| match part.trim_end_matches(DELIMITERS) {
+        word if port(word) == ports_in(option).next() => shift(word, offset) + &part[word.len()..],
+        _ => part.to_owned(),
+    };
+    option.split_inclusive(DELIMITERS).map(shifted).collect()
+}
+
+fn shift(word: &str, offset: u16) -> String {
+    port(word).map_or(word.to_owned(), |port| port.saturating_add(offset).to_string())
+}
+
+fn port(word: &str) -> Option<u16> {
+    word.parse().ok().filter(|port| *port >= 1024)
+}
+
+pub(super) fn starts_with_any(text: &str, prefixes: &[&str]) -> bool {
+    prefixes.iter().any(|prefix| text.starts_with(prefix))
+}

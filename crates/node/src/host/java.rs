@@ -1,0 +1,141 @@
+//! Chooses the Java runtime of a node, and tries its options.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, ensure};
+use itertools::Itertools;
+use kraft_bridge_files::user::User;
+
+use super::environment::starts_with_any;
+use super::model::{Broker, Definition, Software};
+use crate::kafka::jvm::HEAP_OPTIONS;
+
+/// The directories that contain the runtimes of packages and of archives.
+const LOCATIONS: [&str; 6] = [
+    "/usr/lib/jvm",
+    "/usr/lib64/jvm",
+    "/usr/java",
+    "/usr/local",
+    "/opt",
+    "/opt/java",
+];
+/// The package managers, and their packages of Java 17.
+const PACKAGES: [(&str, &str); 4] = [
+    ("apt-get", "openjdk-17-jre-headless"),
+    ("dnf", "java-17-openjdk-headless"),
+    ("yum", "java-17-openjdk-headless"),
+    ("zypper", "java-17-openjdk-headless"),
+];
+/// Prefixes of the options with which a trial would take the memory or the files of the running broker.
+#[rustfmt::skip]
+const NOT_TRIED: [&str; 9] = [
+    "-Xlog", "-Xrun", "-XX:+AlwaysPreTouch", "-XX:+UseLargePages", "-XX:StartFlightRecording", "-XX:ArchiveClassesAtExit",
+    "-XX:SoftMaxHeapSize", "-XX:MinHeapSize", "-XX:LogFile",
+];
+
+/// Returns the path of `java` for a node: the broker's own if it is recent enough, or else the oldest that is.
+pub(super) fn choose(definition: &Definition) -> anyhow::Result<PathBuf> {
+    let own = own(&definition.broker);
+    let required = match &definition.software {
+        Software::Release(archive) if archive.version().0 >= 4 => 17,
+        Software::Release(_) => 8,
+        Software::Old | Software::Bridge(_) => return Ok(own),
+    };
+    if feature_release(&own) >= Some(required) {
+        return Ok(own);
+    }
+    let homes = LOCATIONS
+        .iter()
+        .flat_map(fs::read_dir)
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    let user = definition.broker.account.find()?.map_or(0, |it| it.uid);
+    let launchers = homes.map(|home| home.join("bin/java"));
+    let trusted = launchers.filter(|java| java.metadata().is_ok_and(|it| [0, user].contains(&it.uid())));
+    let suitable =
+        trusted.filter_map(|java| Some((feature_release(&java).filter(|it| *it >= required)?, java)));
+    // A short name with the release, such as `jre-17`, is a link that survives updates.
+    let best = suitable.min_by_key(|(release, java)| {
+        (
+            *release,
+            !java.to_string_lossy().contains(&release.to_string()),
+            java.as_os_str().len(),
+            java.clone(),
+        )
+    });
+    let default = Some(PathBuf::from("/usr/bin/java")).filter(|java| feature_release(java) >= Some(required));
+    best.map(|(_, java)| java).or(default).with_context(|| {
+        let known = PACKAGES
+            .iter()
+            .find(|(tool, _)| Path::new("/usr/bin").join(tool).exists());
+        let fix = known.map_or("unpack one in /opt".to_owned(), |(tool, package)| {
+            format!("run `{tool} install {package}`")
+        });
+        format!("Java {required} or later is not installed; {fix}")
+    })
+}
+
+/// Returns the path of the runtime that a broker ran with. Installing another one can redirect `/usr/bin/java`.
+pub(super) fn own(broker: &Broker) -> PathBuf {
+    let is_redirected =
+        broker.runtime.exists() && feature_release(&broker.launcher) != feature_release(&broker.runtime);
+    if is_redirected {
+        &broker.runtime
+    } else {
+        &broker.launcher
+    }
+    .clone()
+}
+
+/// Returns the feature release of a runtime; `None` if it does not exist. Some packages of Java 8 do not state it.
+pub(super) fn feature_release(java: &Path) -> Option<u32> {
+    let java = java.canonicalize().ok()?;
+    let files = java.ancestors().skip(2).take(2).map(|home| home.join("release"));
+    let text = String::from_iter(files.filter(|file| file.is_file()).flat_map(fs::read_to_string));
+    let stated = text
+        .lines()
+        .find_map(|line| crate::kafka::java_release(line.strip_prefix("JAVA_VERSION=\"")?));
+    stated.or(Some(8))
+}
+
+/// Fails unless `java` starts as `user` with those `options` that a JVM can reject. It loads no agent.
+pub(super) fn try_options<'a>(
+    java: &Path,
+    user: &User,
+    options: impl Iterator<Item = &'a str>,
+) -> anyhow::Result<()> {
+    let tried = options.filter(|it| {
+        starts_with_any(it, &["-X", "-d64", "-Djava.ext.dirs", "-Djava.endorsed.dirs"])
+            && !starts_with_any(it, &HEAP_OPTIONS)
+            && !starts_with_any(it, &NOT_TRIED)
+    });
+    let mut command = Command::new(java);
+    command
+        .args(tried)
+        .args(["-Xmx256m", "-XX:-UsePerfData", "-version"]);
+    command
+        .env_clear()
+        .current_dir("/")
+        .uid(user.uid)
+        .gid(user.gid)
+        .stdin(Stdio::null());
+    let output = command
+        .output()
+        .with_context(|| format!("cannot run {}", java.display()))?;
+    ensure!(
+        output.status.success(),
+        "{} does not start with the broker's options: {}. Remove the option from the broker's service, restart it, \
+         and run `kraft-bridge plan --refresh PLAN`",
+        java.display(),
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+            .lines()
+            .filter(|it| !it.starts_with("Error: "))
+            .join(" ")
+    );
+    Ok(())
+}

@@ -1,0 +1,308 @@
+//! The record of all changes to a host, with the files that they replaced. It is written before each change, and does
+//! not depend on the plan. Kafka does not need it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::{MetadataExt, symlink};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file::{
+    Access, FileError, TEMPORARY_SUFFIX, if_exists, parent, rename, replace_with_access, replace_with_mode,
+    sibling, sync_parent,
+};
+use kraft_bridge_files::handle;
+use serde::{Deserialize, Serialize};
+
+use super::model::{Account, Broker, Content, Definition, UNITS};
+
+/// The path of the ledger on each host.
+pub const LEDGER: &str = "/var/lib/kraft-bridge/changes.json";
+
+/// A file to write.
+pub(super) struct File {
+    pub(super) path: PathBuf,
+    pub(super) content: Vec<u8>,
+    pub(super) kind: Kind,
+}
+
+/// The readers of a file.
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    Public,
+    /// Only root.
+    Secret,
+    /// Only Kafka's user.
+    OfKafka,
+    /// Those of the operator's file that it replaces or overrides.
+    Edit(Access),
+}
+
+/// The changes to a host.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Ledger {
+    units: BTreeMap<String, Entry>,
+    /// The directories with installed software.
+    pub(super) software: BTreeSet<PathBuf>,
+    /// The other directories that were created.
+    directories: BTreeSet<PathBuf>,
+    #[serde(skip)]
+    path: PathBuf,
+    #[serde(skip)]
+    _lock: Option<fs::File>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Entry {
+    cluster_id: Option<String>,
+    /// The broker before the migration, for a plan that adopts it.
+    broker: Option<Broker>,
+    /// The files that were added.
+    created: BTreeSet<PathBuf>,
+    edited: BTreeMap<PathBuf, Edit>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Edit {
+    original: Original,
+    written: Content,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+enum Original {
+    Absent,
+    Link(PathBuf),
+    File(Content),
+}
+
+impl File {
+    pub(super) fn new(path: PathBuf, content: impl Into<Vec<u8>>, kind: Kind) -> File {
+        File {
+            path,
+            content: content.into(),
+            kind,
+        }
+    }
+
+    /// Creates a changed version of the file `source`.
+    pub(super) fn edit_of(source: &Path, path: PathBuf, text: String) -> Result<File, FileError> {
+        let file = fs::metadata(source).map_err(FileError::at(source, "stat"))?;
+        let (uid, gid, mode) = (file.uid(), file.gid(), file.mode() & 0o777);
+        Ok(File::new(path, text, Kind::Edit(Access { uid, gid, mode })))
+    }
+}
+
+impl Ledger {
+    pub(super) fn read() -> anyhow::Result<Ledger> {
+        Ledger::at(LEDGER.as_ref())
+    }
+
+    /// Reads the ledger, and excludes the tasks of the host's other nodes until it is dropped.
+    pub(super) fn lock() -> anyhow::Result<Ledger> {
+        let lock = fs::File::open(UNITS).and_then(|file| file.lock().map(|()| file));
+        let _lock = Some(lock.map_err(FileError::at(UNITS.as_ref(), "lock"))?);
+        Ok(Ledger {
+            _lock,
+            ..Ledger::read()?
+        })
+    }
+
+    pub(super) fn at(path: &Path) -> anyhow::Result<Ledger> {
+        let content = if_exists(fs::read(path)).map_err(FileError::at(path, "read"))?;
+        let ledger = content.map_or(Ok(Ledger::default()), |it| serde_json::from_slice(&it));
+        let ledger = ledger.with_context(|| {
+            format!(
+                "{} is invalid; use the kraft-bridge build that wrote it",
+                path.display()
+            )
+        })?;
+        Ok(Ledger {
+            path: path.to_owned(),
+            ..ledger
+        })
+    }
+
+    pub(super) fn broker(&self, unit: &str) -> Option<&Broker> {
+        self.units.get(unit)?.broker.as_ref()
+    }
+
+    pub(super) fn is_edited(&self, unit: &str, path: &Path) -> bool {
+        self.units
+            .get(unit)
+            .is_some_and(|it| it.edited.contains_key(path))
+    }
+
+    /// Returns true unless a migration of another cluster has written the unit's files.
+    pub(super) fn is_available(&self, unit: &str, cluster_id: &str) -> bool {
+        self.units
+            .get(unit)
+            .and_then(|it| it.cluster_id.as_ref())
+            .is_none_or(|it| it == cluster_id)
+    }
+
+    /// Returns the files that were written for a unit.
+    pub(super) fn files(&self, unit: &str) -> BTreeSet<PathBuf> {
+        let entry = self.units.get(unit).into_iter();
+        entry
+            .flat_map(|it| it.created.iter().chain(it.edited.keys()))
+            .cloned()
+            .collect()
+    }
+
+    /// Fails if writing a node's files would overwrite those of the operator or of another node.
+    pub(super) fn require_unclaimed(&self, definition: &Definition, files: &[File]) -> anyhow::Result<()> {
+        let (unit, own) = (&definition.unit, self.files(&definition.unit));
+        ensure!(
+            self.is_available(unit, &definition.cluster_id),
+            "{unit} belongs to another cluster; choose another host with --controller"
+        );
+        for file in files
+            .iter()
+            .filter(|it| !matches!(it.kind, Kind::Edit(_)) && !own.contains(&it.path))
+        {
+            ensure!(
+                file.path.symlink_metadata().is_err(),
+                "{} already exists; move it away",
+                file.path.display()
+            );
+        }
+        Ok(())
+    }
+
+    /// Writes a node's files.
+    pub(super) fn write_all(&mut self, definition: &Definition, files: &[File]) -> anyhow::Result<()> {
+        self.require_unclaimed(definition, files)?;
+        let entry = self.units.entry(definition.unit.clone()).or_default();
+        entry.cluster_id = Some(definition.cluster_id.clone());
+        entry.broker = definition
+            .controller()
+            .is_none()
+            .then(|| definition.broker.clone());
+        files
+            .iter()
+            .try_for_each(|file| self.write(&definition.unit, file, &definition.broker.account))
+    }
+
+    pub(super) fn write(&mut self, unit: &str, file: &File, account: &Account) -> anyhow::Result<()> {
+        let (entry, path) = (self.units.entry(unit.to_owned()).or_default(), &file.path);
+        let access = match file.kind {
+            Kind::Public => Access::own(0o644),
+            Kind::Secret => Access::own(0o600),
+            Kind::OfKafka => Access::of(&account.require()?, 0o600),
+            Kind::Edit(access) => access,
+        };
+        if let Kind::Edit(_) = file.kind {
+            let original = match (fs::read_link(path), read(path)?) {
+                (_, Some(content)) if content.0 == file.content => return Ok(()),
+                (Ok(target), _) => Original::Link(target),
+                (_, content) => content.map_or(Original::Absent, Original::File),
+            };
+            entry.edited.insert(
+                path.clone(),
+                Edit {
+                    original,
+                    written: Content(file.content.clone()),
+                },
+            );
+        } else {
+            entry.created.insert(path.clone());
+        }
+        self.save()?;
+        self.create_directory(parent(path), Access::own(0o755))?;
+        Ok(replace_with_access(path, &file.content, access)?)
+    }
+
+    /// Creates a directory unless it exists. Its missing parents belong to root.
+    pub(super) fn create_directory(&mut self, path: &Path, access: Access) -> anyhow::Result<()> {
+        if path.exists() {
+            return Ok(());
+        }
+        self.create_directory(parent(path), Access::own(0o755))?;
+        self.directories.insert(path.to_owned());
+        self.save()?;
+        handle::create_dir(path, 0o700)
+            .and_then(|it| access.apply(&it))
+            .map_err(FileError::at(path, "create"))?;
+        Ok(sync_parent(path)?)
+    }
+
+    /// Undoes the change of one file. If the operator has changed an edited file since, that version remains.
+    pub(super) fn restore(&mut self, unit: &str, path: &Path) -> anyhow::Result<()> {
+        let Some(entry) = self.units.get_mut(unit) else {
+            return Ok(());
+        };
+        let original = match entry.edited.remove(path) {
+            Some(edit) => (read(path)? == Some(edit.written)).then_some(edit.original),
+            None => entry.created.remove(path).then_some(Original::Absent),
+        };
+        match original {
+            None => {}
+            Some(Original::Absent) => remove(path)?,
+            Some(Original::File(content)) => replace_with_mode(path, &content.0, 0o644)?,
+            Some(Original::Link(target)) => {
+                let temporary = sibling(path, TEMPORARY_SUFFIX);
+                remove(&temporary)?;
+                symlink(target, &temporary).map_err(FileError::at(&temporary, "create"))?;
+                rename(&temporary, path)?;
+            }
+        }
+        self.save()
+    }
+
+    /// Returns true if a unit's files name a directory.
+    pub(super) fn refers_to(&self, unit: Option<&str>, directory: &Path) -> bool {
+        let entries = self
+            .units
+            .iter()
+            .filter(|(name, _)| unit.is_none_or(|it| it == *name));
+        let files = entries
+            .flat_map(|(_, entry)| &entry.created)
+            .filter(|path| path.starts_with(UNITS));
+        files
+            .flat_map(fs::read_to_string)
+            .any(|text| text.contains(&format!("{}/", directory.display())))
+    }
+
+    /// Removes the created directories that are empty, and the ledger itself once no change is left.
+    pub(super) fn prune(mut self) -> anyhow::Result<()> {
+        self.units
+            .retain(|_, it| !it.created.is_empty() || !it.edited.is_empty());
+        if !self.units.is_empty() || !self.software.is_empty() {
+            return self.save();
+        }
+        self.directories
+            .iter()
+            .rev()
+            .try_for_each(|path| remove_if_empty(path))?;
+        remove(&self.path)?;
+        Ok(remove_if_empty(parent(&self.path))?)
+    }
+
+    pub(super) fn save(&self) -> anyhow::Result<()> {
+        fs::create_dir_all(parent(&self.path)).map_err(FileError::at(parent(&self.path), "create"))?;
+        Ok(replace_with_mode(
+            &self.path,
+            &serde_json::to_vec_pretty(self)?,
+            0o600,
+        )?)
+    }
+}
+
+fn read(path: &Path) -> Result<Option<Content>, FileError> {
+    if_exists(fs::read(path).map(Content)).map_err(FileError::at(path, "read"))
+}
+
+fn remove(path: &Path) -> Result<(), FileError> {
+    let removed = if_exists(handle::remove_file(path)).map_err(FileError::at(path, "remove"))?;
+    removed.map_or(Ok(()), |()| sync_parent(path))
+}
+
+fn remove_if_empty(directory: &Path) -> Result<(), FileError> {
+    match handle::remove_dir(directory) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::DirectoryNotEmpty) => Ok(()),
+        result => result.map_err(FileError::at(directory, "remove")),
+    }
+}

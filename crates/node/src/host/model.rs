@@ -1,0 +1,236 @@
+//! A broker as it was found, and what a node is to run.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::path::{Component, Path, PathBuf};
+use std::str::FromStr;
+
+use anyhow::Context;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_files::user::User;
+use kraft_bridge_protocol::NodeId;
+use nix::unistd;
+use serde::{Deserialize, Serialize};
+
+use super::archive::Archive;
+use crate::kafka::variables::Variables;
+
+/// The directory of the units and drop-ins that take precedence over those of packages.
+pub(super) const UNITS: &str = "/etc/systemd/system";
+/// The name of the drop-in that changes a broker's command. The last name in the alphabet applies.
+pub(super) const DROP_IN: &str = "zz-kraft.conf";
+/// The start of the path of a node's variables. Root reads them, and Kafka's user may own `/etc/kafka`.
+pub(super) const VARIABLES_PREFIX: &str = "/etc/default/kafka-node-";
+/// The directory with the program of kraft-bridge controllers.
+pub(super) const BRIDGE_HOME: &str = "/opt/kraft-bridge";
+
+/// The content of a file, which is serialized in base64.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Content(pub Vec<u8>);
+
+/// The process of a broker before the migration. It can contain secrets.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Broker {
+    /// The service that runs it.
+    pub unit: Unit,
+    /// Its user.
+    pub account: Account,
+    /// The version in the name of Kafka's core jar.
+    pub version: Option<String>,
+    /// The jars in Kafka's own directory that are not part of a release, and that no other release gets.
+    pub added_jars: Vec<PathBuf>,
+    /// The options of the JVM, without the class path.
+    pub options: Vec<String>,
+    /// The entries of the class path that every release gets.
+    pub(super) plugins: Vec<PathBuf>,
+    pub(super) class_path: String,
+    pub(super) variables: Variables,
+    /// The path under which `java` was started.
+    pub(super) launcher: PathBuf,
+    /// The file that the launcher led to at that time.
+    pub(super) runtime: PathBuf,
+    /// `None` if the JVM was started without Kafka's scripts.
+    pub(super) start_script: Option<PathBuf>,
+    pub(super) config: PathBuf,
+    pub(super) overrides: Vec<(String, String)>,
+    pub(super) file_limit: u64,
+    /// The file to which a script redirected stdout, and whether it appends.
+    pub(super) output: Option<(PathBuf, bool)>,
+}
+
+/// The service of a broker.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Unit {
+    /// Its name, with the suffix `.service`.
+    pub name: String,
+    /// True if a migration had already changed its command.
+    pub has_drop_in: bool,
+    /// The variables that it sets itself.
+    pub(super) variables: Variables,
+    /// The directives for the properties of the process that a script has changed, such as the user.
+    pub(super) directives: Vec<(String, String)>,
+}
+
+/// The names of a user and its group, whose ids can differ between hosts.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Account {
+    /// The user's name.
+    pub user: String,
+    pub(super) group: String,
+}
+
+/// A node, and what it is to run.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Definition {
+    /// The node's id.
+    pub id: NodeId,
+    /// The name of its service.
+    pub unit: String,
+    /// The id of its cluster. Clusters can share a host.
+    pub cluster_id: String,
+    /// The node itself, or the broker that a dedicated controller is modeled on.
+    pub broker: Broker,
+    /// Its role.
+    pub role: Role,
+    /// Its program.
+    pub software: Software,
+    /// Its configuration file.
+    pub config: Content,
+}
+
+/// The kind of a node's unit.
+#[derive(Clone, Serialize, Deserialize)]
+pub enum Role {
+    /// A broker or a combined node, which keeps its unit.
+    Broker {
+        /// The units of the controllers on its host.
+        controllers: Vec<String>,
+        /// False in KRaft mode.
+        uses_zookeeper: bool,
+    },
+    /// A dedicated controller, which gets a new unit.
+    Controller(Controller),
+}
+
+/// The differences between a dedicated controller and the broker that it is modeled on.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Controller {
+    /// The number that is added to the ports of the broker's agents and of JMX.
+    pub port_offset: u16,
+    /// Its log directories.
+    pub directories: Vec<PathBuf>,
+    /// The broker's files of which it needs copies; `None` on the broker's own host.
+    pub copies: Option<BTreeSet<PathBuf>>,
+}
+
+/// The program of a node.
+#[derive(Clone, Serialize, Deserialize)]
+pub enum Software {
+    /// The installation that the broker ran.
+    Old,
+    /// A release of Apache Kafka.
+    Release(Archive),
+    /// `kraft-bridge serve`, with the JAAS file for ZooKeeper.
+    Bridge(Option<Content>),
+}
+
+impl Definition {
+    pub(super) fn controller(&self) -> Option<&Controller> {
+        match &self.role {
+            Role::Controller(controller) => Some(controller),
+            Role::Broker { .. } => None,
+        }
+    }
+
+    /// Returns the path of one of the node's own files.
+    pub(super) fn path(&self, suffix: &str) -> PathBuf {
+        format!("/etc/kafka/node-{}{suffix}", self.id).into()
+    }
+
+    /// Returns the path of a controller's copy of a file. A broker must not choose where root writes.
+    pub(super) fn copy_of(&self, path: &Path) -> PathBuf {
+        let names = path.components().filter(|it| matches!(it, Component::Normal(_)));
+        self.path(".d").join(PathBuf::from_iter(names))
+    }
+
+    /// Returns the paths of all copies.
+    pub(super) fn copies(&self) -> impl Iterator<Item = PathBuf> {
+        let originals = self.controller().and_then(|it| it.copies.as_ref());
+        originals.into_iter().flatten().map(|path| self.copy_of(path))
+    }
+
+    /// Returns the directory for a controller's application logs.
+    pub(super) fn logs(&self) -> PathBuf {
+        Path::new("/var/log").join(self.unit.trim_end_matches(".service"))
+    }
+
+    /// Returns the directories that must exist and belong to Kafka's user.
+    pub(super) fn directories(&self) -> Vec<PathBuf> {
+        let all = |controller: &Controller| [&controller.directories[..], &[self.logs()]].concat();
+        self.controller().map(all).unwrap_or_default()
+    }
+}
+
+impl Account {
+    pub(super) fn of(user: &User) -> anyhow::Result<Account> {
+        let (name, group) = (
+            unistd::User::from_uid(user.uid.into())?,
+            unistd::Group::from_gid(user.gid.into())?,
+        );
+        Ok(Account {
+            user: name
+                .with_context(|| format!("user {} has no name", user.uid))?
+                .name,
+            group: group
+                .with_context(|| format!("group {} has no name", user.gid))?
+                .name,
+        })
+    }
+
+    /// Returns the ids on this host; `None` if it lacks the user or the group.
+    pub(super) fn find(&self) -> anyhow::Result<Option<User>> {
+        let found = unistd::User::from_name(&self.user)?.zip(unistd::Group::from_name(&self.group)?);
+        let Some((user, group)) = found else {
+            return Ok(None);
+        };
+        let groups = unistd::getgrouplist(&std::ffi::CString::new(user.name)?, group.gid)?;
+        Ok(Some(User {
+            uid: user.uid.as_raw(),
+            gid: group.gid.as_raw(),
+            groups: groups.into_iter().map(unistd::Gid::as_raw).collect(),
+        }))
+    }
+
+    pub(super) fn require(&self) -> anyhow::Result<User> {
+        self.find()?.with_context(|| {
+            format!(
+                "the account {}:{} does not exist; create it",
+                self.user, self.group
+            )
+        })
+    }
+}
+
+/// Returns the path of a unit's drop-in.
+pub(super) fn drop_in(unit: &str, name: &str) -> PathBuf {
+    format!("{UNITS}/{unit}.d/{name}").into()
+}
+
+impl fmt::Display for Content {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&STANDARD.encode(&self.0))
+    }
+}
+
+impl FromStr for Content {
+    type Err = base64::DecodeError;
+
+    fn from_str(text: &str) -> Result<Content, Self::Err> {
+        STANDARD.decode(text).map(Content)
+    }
+}
+
+kraft_bridge_protocol::serde_as_text!(Content);

@@ -1,0 +1,225 @@
+//! The units, drop-ins and files of a node. Source: systemd.service(5) and systemd.exec(5).
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::ensure;
+use itertools::Itertools;
+use kraft_bridge_plan::quoted;
+use kraft_bridge_protocol::text::shell_quoted;
+
+use super::archive::START_SCRIPT;
+use super::environment;
+use super::ledger::{File, Kind};
+use super::model::{BRIDGE_HOME, DROP_IN, Definition, Role, Software, UNITS, VARIABLES_PREFIX, drop_in};
+use crate::kafka::variables::Variables;
+
+pub(super) const HOLD_DROP_IN: &str = "zzz-kraft-stopped.conf";
+pub(super) const ZOOKEEPER_DROP_IN: &str = "zz-kraft-zookeeper.conf";
+/// Stops a unit with SIGTERM. `kafka-server-stop.sh` would stop every Kafka process of the host.
+const STOP_BY_SIGNAL: &str = "ExecStop=\nKillMode=control-group\nKillSignal=SIGTERM\nSuccessExitStatus=143\n";
+
+/// Returns all variables of a node that runs `java`. `is_newer_java` is true if that rejects options of the broker's.
+pub(super) fn variables(definition: &Definition, java: &Path, is_newer_java: bool) -> Variables {
+    let mut variables = match &definition.role {
+        Role::Broker { .. } => environment::of_broker(&definition.broker),
+        Role::Controller(controller) => environment::of_controller(definition, controller),
+    };
+    if is_newer_java {
+        environment::modernize(&mut variables);
+    }
+    if java != Path::new("/usr/bin/java") || variables.contains_key("JAVA_HOME") {
+        variables.extend(
+            java.ancestors()
+                .nth(2)
+                .map(|home| ("JAVA_HOME".to_owned(), home.display().to_string())),
+        );
+    }
+    if let Software::Bridge(_) = definition.software {
+        variables.insert("RUST_LOG".to_owned(), "info".to_owned());
+    }
+    variables
+}
+
+/// Returns the arguments that run a node.
+pub(super) fn command(definition: &Definition, java: &Path) -> Vec<String> {
+    let (broker, text) = (&definition.broker, |path: &Path| path.display().to_string());
+    let config = text(&definition.path(".properties"));
+    match (&definition.software, &broker.start_script) {
+        (Software::Release(archive), _) => vec![text(&archive.home().join(START_SCRIPT)), config],
+        (Software::Old, Some(script)) => vec![text(script), config],
+        (Software::Old, None) => {
+            let main = ["-cp", &broker.class_path, "kafka.Kafka", &config].map(str::to_owned);
+            [&[text(java)], &broker.options[..], &main].concat()
+        }
+        (Software::Bridge(jaas), _) => {
+            let mut command = vec![
+                format!("{BRIDGE_HOME}/kraft-bridge"),
+                "serve".to_owned(),
+                format!("--config={config}"),
+            ];
+            command.extend(
+                jaas.iter()
+                    .map(|_| format!("--zookeeper-jaas={}", text(&definition.path("-jaas.conf")))),
+            );
+            command
+        }
+    }
+}
+
+/// Returns the files that run `command`. The unit or the drop-in is the last, because it refers to the others.
+pub(super) fn files(
+    definition: &Definition,
+    command: &[String],
+    variables: &Variables,
+) -> anyhow::Result<Vec<File>> {
+    let (path, mut variables) = (
+        PathBuf::from(format!("{VARIABLES_PREFIX}{}", definition.id)),
+        variables.clone(),
+    );
+    let unit = match &definition.role {
+        Role::Controller(_) => controller_unit(definition, command, &path)?,
+        Role::Broker { controllers, .. } => {
+            // The operator can still change these where they are set today.
+            let own = &definition.broker.unit.variables;
+            variables.retain(|name, value| {
+                own.get(name)
+                    .is_none_or(|it| it.split_whitespace().ne(value.split_whitespace()))
+            });
+            broker_drop_in(definition, command, &path, controllers)?
+        }
+    };
+    let mut files = vec![
+        File::new(
+            definition.path(".properties"),
+            definition.config.0.clone(),
+            Kind::OfKafka,
+        ),
+        File::new(path, environment_file(&definition.unit, &variables), Kind::Secret),
+    ];
+    if let Software::Bridge(Some(jaas)) = &definition.software {
+        files.push(File::new(
+            definition.path("-jaas.conf"),
+            jaas.0.clone(),
+            Kind::OfKafka,
+        ));
+    }
+    files.push(unit);
+    Ok(files)
+}
+
+/// Returns the drop-in that stops a unit cleanly, and keeps it stopped even after a reboot.
+pub(super) fn hold(unit: &str) -> File {
+    let path = drop_in(unit, HOLD_DROP_IN);
+    let text = format!(
+        "# A migration has stopped this node, whose directories may no longer match its configuration.\n\
+         # `kraft-bridge apply`, `rollback` or `revert` removes this file when it starts the node.\n\
+         [Unit]\nAssertPathExists=!{}\n\n[Service]\n{STOP_BY_SIGNAL}TimeoutStopSec=0\n",
+        path.display()
+    );
+    File::new(path, text, Kind::Public)
+}
+
+/// Returns the drop-in that starts ZooKeeper at boot during dual write. The removed dependency may have done that.
+pub(super) fn wants(unit: &str, zookeeper: &BTreeSet<String>) -> File {
+    let text = format!(
+        "# The end of the migration removes this file.\n[Unit]\nWants={}\n",
+        zookeeper.iter().join(" ")
+    );
+    File::new(drop_in(unit, ZOOKEEPER_DROP_IN), text, Kind::Public)
+}
+
+fn broker_drop_in(
+    definition: &Definition,
+    command: &[String],
+    variables: &Path,
+    controllers: &[String],
+) -> anyhow::Result<File> {
+    let broker = &definition.broker;
+    // With `StandardOutput=`, root would open a path that Kafka's user controls.
+    let redirected = broker.output.as_ref().map(|(file, appends)| {
+        let (command, operator) = (
+            command.iter().map(|it| shell_quoted(it)).join(" "),
+            if *appends { ">>" } else { ">" },
+        );
+        vec![
+            "/bin/sh".to_owned(),
+            "-c".to_owned(),
+            format!("exec {command} {operator}{} 2>&1", quoted(file)),
+        ]
+    });
+    let mut text = match controllers {
+        [] => String::new(),
+        _ => format!(
+            "[Unit]\n# A broker needs the quorum for a controlled shutdown.\nAfter={}\n\n",
+            controllers.join(" ")
+        ),
+    };
+    text += &format!(
+        "[Service]\nType=simple\nPIDFile=\nRemainAfterExit=no\nEnvironmentFile={}\nExecStart=\n",
+        variables.display()
+    );
+    text += &exec_start(redirected.as_deref().unwrap_or(command))?;
+    for (key, value) in &broker.unit.directives {
+        text += &directive(key, value)?;
+    }
+    Ok(File::new(
+        drop_in(&definition.unit, DROP_IN),
+        text + STOP_BY_SIGNAL,
+        Kind::Public,
+    ))
+}
+
+fn controller_unit(definition: &Definition, command: &[String], variables: &Path) -> anyhow::Result<File> {
+    let broker = &definition.broker;
+    let text = format!(
+        "[Unit]\nDescription=Apache Kafka KRaft controller {}\nWants=network-online.target\nAfter=network-online.target\n\n\
+         [Service]\n{}{}EnvironmentFile={}\n{}SuccessExitStatus=143\nRestart=on-failure\nRestartSec=5\nLimitNOFILE={}\n\
+         NoNewPrivileges=yes\n\n[Install]\nWantedBy=multi-user.target\n",
+        definition.id,
+        directive("User", &broker.account.user)?,
+        directive("Group", &broker.account.group)?,
+        variables.display(),
+        exec_start(command)?,
+        broker.file_limit
+    );
+    Ok(File::new(
+        Path::new(UNITS).join(&definition.unit),
+        text,
+        Kind::Public,
+    ))
+}
+
+fn environment_file(unit: &str, variables: &Variables) -> String {
+    let lines = variables
+        .iter()
+        .map(|(name, value)| format!("{name}={}\n", double_quoted(value)));
+    format!(
+        "# These values take precedence over those in {unit}.\n{}",
+        String::from_iter(lines)
+    )
+}
+
+fn exec_start(command: &[String]) -> anyhow::Result<String> {
+    let word = |word: &String| {
+        if shell_quoted(word) == *word {
+            word.clone()
+        } else {
+            double_quoted(word).replace('$', "$$")
+        }
+    };
+    directive("ExecStart", &command.iter().map(word).join(" "))
+}
+
+/// Returns one line of a unit. The value can come from a broker's process.
+fn directive(key: &str, value: &str) -> anyhow::Result<String> {
+    ensure!(
+        !value.contains(char::is_control) && !value.ends_with('\\'),
+        "{key} of the unit would not fit on one line; remove control characters from the broker's paths and options"
+    );
+    Ok(format!("{key}={}\n", value.replace('%', "%%")))
+}
+
+fn double_quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+}

@@ -1,0 +1,213 @@
+//! Stops and starts a node's unit, and ends its migration.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::ensure;
+use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_protocol::properties;
+use serde::{Deserialize, Serialize};
+
+use super::ledger::{File, Ledger};
+use super::model::{Account, BRIDGE_HOME, Definition, Role, Software, UNITS, drop_in};
+use super::render::{HOLD_DROP_IN, ZOOKEEPER_DROP_IN};
+use super::survey::Process;
+use super::systemctl::{Properties, systemctl};
+use super::{dependencies, java, render};
+use crate::kafka::variables::Variables;
+use crate::task::process::read_config;
+
+/// Shuts a node down cleanly, and keeps it stopped until [`Start`].
+#[derive(Serialize, Deserialize)]
+pub struct Stop {
+    /// The node's unit.
+    pub unit: String,
+    /// The id of its cluster.
+    pub cluster_id: String,
+    /// False for a dedicated controller, whose unit may not exist yet.
+    pub is_broker: bool,
+}
+
+/// Writes a node's files and starts its unit, without waiting until it is ready.
+#[derive(Serialize, Deserialize)]
+pub struct Start(pub Box<Definition>);
+
+/// Removes what only a migration needs, and returns the paths that remain changed. Restarts nothing.
+#[derive(Serialize, Deserialize)]
+pub struct Finish {
+    /// The node.
+    pub node: Stop,
+    /// True after a rollback or a revert, which also removes a controller's unit and unused releases.
+    pub uses_zookeeper: bool,
+}
+
+/// A definition, as it runs on this host.
+pub(super) struct Resolved {
+    pub(super) java: PathBuf,
+    pub(super) variables: Variables,
+    pub(super) command: Vec<String>,
+    /// Empty if the operator's own unit runs it.
+    pub(super) files: Vec<File>,
+}
+
+impl Resolved {
+    pub(super) fn new(definition: &Definition, ledger: &Ledger) -> anyhow::Result<Resolved> {
+        let (java, own) = (java::choose(definition)?, java::own(&definition.broker));
+        // On another host, the same path can lead to another release.
+        let is_other_java = java != own || definition.controller().is_some();
+        let variables = render::variables(definition, &java, is_other_java);
+        let (command, mut files) = (render::command(definition, &java), Vec::new());
+        if let Role::Broker {
+            uses_zookeeper: false,
+            ..
+        } = definition.role
+        {
+            let (edited, zookeeper) = dependencies::remove(&definition.unit, ledger)?;
+            files.extend((!zookeeper.is_empty()).then(|| render::wants(&definition.unit, &zookeeper)));
+            files.extend(edited);
+        }
+        if java != definition.broker.launcher || !is_original(definition)? {
+            files.extend(render::files(definition, &command, &variables)?);
+        }
+        Ok(Resolved {
+            java,
+            variables,
+            command,
+            files,
+        })
+    }
+}
+
+/// Returns true if the broker's own unit and file have the release and the settings of the definition.
+fn is_original(definition: &Definition) -> anyhow::Result<bool> {
+    let broker = &definition.broker;
+    if !matches!(definition.software, Software::Old) || broker.unit.has_drop_in {
+        return Ok(false);
+    }
+    let _user = broker.account.require()?.act()?;
+    // Configuration management may have changed or removed the file since.
+    let Ok(file) = read_config(None, &broker.config) else {
+        return Ok(false);
+    };
+    let file = file.with_overrides(
+        broker
+            .overrides
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.as_str())),
+    );
+    let planned = properties::decode(&definition.config.0)?;
+    let planned = planned.iter().map(|(key, value)| (key.as_str(), value.trim()));
+    Ok(file
+        .with_prefix("")
+        .map(|(key, value)| (key, value.trim()))
+        .eq(planned))
+}
+
+impl Stop {
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        let mut ledger = Ledger::lock()?;
+        if !self.has_unit(&ledger) {
+            return Ok(());
+        }
+        ledger.write(&self.unit, &render::hold(&self.unit), &Account::default())?;
+        systemctl(&["daemon-reload"])?;
+        drop(ledger);
+        // A unit that requires Kafka, such as Connect's, would be stopped too, and not started again.
+        systemctl(&["stop", "--job-mode=ignore-dependencies", "--", &self.unit])
+    }
+
+    fn has_unit(&self, ledger: &Ledger) -> bool {
+        let path = Path::new(UNITS).join(&self.unit);
+        let is_own =
+            ledger.is_available(&self.unit, &self.cluster_id) && ledger.files(&self.unit).contains(&path);
+        self.is_broker || (is_own && path.exists())
+    }
+}
+
+impl Start {
+    pub(super) fn run(self) -> anyhow::Result<()> {
+        let (definition, mut ledger) = (&*self.0, Ledger::lock()?);
+        let (unit, files) = (
+            definition.unit.as_str(),
+            Resolved::new(definition, &ledger)?.files,
+        );
+        ledger.write_all(definition, &files)?;
+        let hold = drop_in(unit, HOLD_DROP_IN);
+        let mut kept = BTreeSet::from_iter(files.into_iter().map(|it| it.path).chain(definition.copies()));
+        kept.extend([hold.clone(), drop_in(unit, ZOOKEEPER_DROP_IN)]);
+        // The hold is the last, so that a reboot cannot start the node with only some of its files.
+        for path in ledger.files(unit).difference(&kept).chain([&hold]) {
+            ledger.restore(unit, path)?;
+        }
+        if definition.controller().is_some() {
+            systemctl(&["enable", "--no-reload", "--", unit])?;
+        }
+        systemctl(&["daemon-reload"])?;
+        drop(ledger);
+        if Properties::of(unit)?.get("ActiveState") == "failed" {
+            systemctl(&["reset-failed", "--", unit])?;
+        }
+        systemctl(&["start", "--", unit])
+    }
+}
+
+impl Finish {
+    pub(super) fn run(self) -> anyhow::Result<BTreeSet<PathBuf>> {
+        let (unit, mut ledger) = (self.node.unit.as_str(), Ledger::lock()?);
+        if !ledger.is_available(unit, &self.node.cluster_id) {
+            return Ok(BTreeSet::new());
+        }
+        ledger.restore(unit, &drop_in(unit, ZOOKEEPER_DROP_IN))?;
+        if self.uses_zookeeper && !self.node.is_broker {
+            if self.node.has_unit(&ledger) {
+                ensure!(
+                    Properties::of(unit)?.get("MainPID") == "0",
+                    "{unit} is still running; stop it"
+                );
+                systemctl(&["disable", "--no-reload", "--", unit])?;
+            }
+            ledger
+                .files(unit)
+                .iter()
+                .try_for_each(|path| ledger.restore(unit, path))?;
+        }
+        systemctl(&["daemon-reload"])?;
+        self.remove_unused_software(&mut ledger)?;
+        let mut paths = ledger.files(unit);
+        paths.extend(
+            ledger
+                .software
+                .iter()
+                .filter(|home| ledger.refers_to(Some(unit), home))
+                .cloned(),
+        );
+        ledger.prune().map(|()| paths)
+    }
+
+    /// A migration keeps the bridge release, which a revert may need.
+    fn remove_unused_software(&self, ledger: &mut Ledger) -> anyhow::Result<()> {
+        let arguments = Vec::from_iter(Process::list()?.into_iter().flat_map(|it| it.arguments));
+        let links = Vec::from_iter(
+            fs::read_dir("/opt")
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|it| it.path())
+                .filter(|it| it.is_symlink()),
+        );
+        for home in ledger.software.clone() {
+            // The operator may have begun to use a release for something else.
+            let is_used = ledger.refers_to(None, &home)
+                || arguments.iter().any(|it| it.contains(&*home.to_string_lossy()))
+                || links
+                    .iter()
+                    .any(|link| link.canonicalize().ok() == home.canonicalize().ok());
+            if !is_used && (self.uses_zookeeper || home == Path::new(BRIDGE_HOME)) {
+                if_exists(fs::remove_dir_all(&home)).map_err(FileError::at(&home, "remove"))?;
+                ledger.software.remove(&home);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,357 @@
+//! Finds the brokers of a host through `/proc`. Changes nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use kraft_bridge_config::{Properties, View, log_dirs};
+use kraft_bridge_files::atomic_file::list_names;
+use kraft_bridge_plan::RunningConfig;
+use kraft_bridge_protocol::{NodeId, properties};
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
+use kraft_bridge_terminal::error_message;
+use serde::{Deserialize, Serialize};
+
+use super::class_path::{ClassPath, expand, has_class};
+use super::ledger::Ledger;
+use super::model::{Account, Broker, Content, DROP_IN, Unit, drop_in};
+use super::{environment, systemctl};
+use crate::kafka::classes::required_classes;
+use crate::kafka::command_line::{is_main_class, parse};
+use crate::kafka::references::{self, Files};
+use crate::kafka::variables::Variables;
+use crate::kafka::{Settings, encode};
+use crate::task::process::{read_as, user_of};
+use crate::task::{jvm, logs};
+
+/// The size limit of a file that is copied to the plan.
+const FILE_BYTES_MAX: u64 = 64 << 20;
+/// The state of a listening socket in `/proc/net/tcp`.
+const TCP_LISTEN: &str = "0A";
+
+/// Finds the brokers.
+#[derive(Serialize, Deserialize)]
+pub struct Survey;
+
+/// Returns those of the names and addresses that belong to the host.
+#[derive(Serialize, Deserialize)]
+pub struct Locate(pub BTreeSet<String>);
+
+/// A host.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Surveyed {
+    /// The brokers that systemd runs, which can belong to several clusters.
+    pub brokers: Vec<SurveyedBroker>,
+    /// The reason why each other Kafka process was skipped.
+    pub skipped: Vec<String>,
+    /// True if a ZooKeeper server runs.
+    pub has_zookeeper: bool,
+    /// The TCP ports in use.
+    pub ports: BTreeSet<u16>,
+}
+
+/// A running broker.
+#[derive(Serialize, Deserialize)]
+pub struct SurveyedBroker {
+    /// Its id.
+    pub id: NodeId,
+    /// The id of its cluster; `None` before Kafka 2.4.
+    pub cluster_id: Option<String>,
+    /// Its process, as it was before a migration that has begun.
+    pub broker: Broker,
+    /// Its configuration file, followed by the values of `--override`.
+    pub config: Content,
+    /// The files that its settings and options name, and its plugins.
+    pub files: BTreeMap<PathBuf, Content>,
+}
+
+/// A JVM.
+pub(super) struct Process {
+    pid: u32,
+    pub(super) arguments: Vec<String>,
+    pub(super) unit: Option<String>,
+}
+
+impl Survey {
+    pub(super) fn run(self) -> anyhow::Result<Surveyed> {
+        ensure!(
+            Path::new("/run/systemd/system").is_dir(),
+            "the host does not run systemd; use --broker-config and hooks instead (docs/executors.md)"
+        );
+        let processes = Process::list()?;
+        let mut host = Surveyed {
+            has_zookeeper: processes.iter().any(Process::is_zookeeper),
+            ports: listening_ports(),
+            ..Surveyed::default()
+        };
+        for process in &processes {
+            match process.survey(&processes) {
+                Ok(broker) => host.brokers.extend(broker),
+                Err(error) => {
+                    host.skipped
+                        .push(format!("process {}: {}", process.pid, error_message(&error)))
+                }
+            }
+        }
+        Ok(host)
+    }
+}
+
+impl Locate {
+    pub(super) fn run(mut self) -> anyhow::Result<BTreeSet<String>> {
+        self.0.retain(|name| View::LOCAL.route.is_local(name));
+        Ok(self.0)
+    }
+}
+
+impl Process {
+    pub(super) fn list() -> anyhow::Result<Vec<Process>> {
+        let names = list_names(Path::new("/proc")).context("cannot list /proc")?;
+        // A process may have exited since it was listed.
+        let read = |pid: u32| {
+            let arguments = strings(pid, "cmdline").ok()?;
+            let unit = logs::unit(&fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?);
+            Path::new(arguments.first()?)
+                .ends_with("java")
+                .then_some(Process { pid, arguments, unit })
+        };
+        Ok(names.iter().filter_map(|name| read(name.parse().ok()?)).collect())
+    }
+
+    pub(super) fn is_zookeeper(&self) -> bool {
+        self.arguments
+            .iter()
+            .any(|it| it.starts_with("org.apache.zookeeper.server."))
+    }
+
+    /// Reads the process; `None` if it is not a broker.
+    fn survey(&self, all: &[Process]) -> anyhow::Result<Option<SurveyedBroker>> {
+        let Some((path, overrides)) = parse(&Vec::from_iter(self.arguments.iter().map(String::as_str)))
+        else {
+            return Ok(None);
+        };
+        let (path, mut config) = (self.link("cwd")?.join(path), self.read(path.as_ref())?);
+        if !overrides.is_empty() {
+            config.extend(
+                format!(
+                    "\n\n# From --override.\n{}",
+                    encode(&overrides.iter().cloned().collect())
+                )
+                .bytes(),
+            );
+        }
+        let (file, settings) = (Properties::decode(&path, &config)?, properties::decode(&config)?);
+        if file.non_empty("process.roles") == Some("controller") {
+            return Ok(None);
+        }
+        let (unit, shown) = self.own_unit(all)?;
+        let mut identities = log_dirs(&file)?
+            .into_iter()
+            .flat_map(|it| self.read(&it.join("meta.properties")));
+        let identity = identities
+            .next()
+            .map(|it| MetaProperties::decode(&it))
+            .transpose()?;
+        let configured = file.get("broker.id").and_then(|id| id.parse().ok());
+        let id = identity
+            .as_ref()
+            .and_then(|it| it.node_id)
+            .or(configured)
+            .context("it has no broker id yet")?;
+        let broker = match Ledger::read()?.broker(unit) {
+            Some(original) if RunningConfig::from_file(&file).uses_controllers() => original.clone(),
+            _ => Broker {
+                config: path,
+                overrides,
+                ..self.broker(unit, &shown, &settings)?
+            },
+        };
+        Ok(Some(SurveyedBroker {
+            id,
+            cluster_id: identity.and_then(|it| it.cluster_id),
+            files: self
+                .files(&broker, &settings)
+                .into_iter()
+                .map(|(path, it)| (path, Content(it)))
+                .collect(),
+            broker,
+            config: Content(config),
+        }))
+    }
+
+    /// Returns the unit that runs only this broker. A process that was started by hand is in that of cron or sshd.
+    fn own_unit(&self, all: &[Process]) -> anyhow::Result<(&str, systemctl::Properties)> {
+        let fix = "give the broker a systemd service of its own, or use --broker-config and hooks";
+        let unit = self
+            .unit
+            .as_ref()
+            .with_context(|| format!("it is not part of a service; {fix}"))?;
+        let shown = systemctl::Properties::of(unit)?;
+        let names_kafka = [unit, shown.get("ExecStart")]
+            .iter()
+            .any(|it| it.to_lowercase().contains("kafka"));
+        let [own_root, root] = [&format!("/proc/{}/root", self.pid), "/"]
+            .map(|it| fs::metadata(it).map(|it| (it.dev(), it.ino())));
+        ensure!(
+            own_root? == root?,
+            "it runs in a container; use --compose or --statefulset"
+        );
+        ensure!(
+            (names_kafka || shown.get("MainPID") == self.pid.to_string())
+                && shown.get("Transient") != "yes"
+                && all.iter().filter(|other| other.unit == self.unit).count() == 1,
+            "it is part of {unit}, which is temporary or also runs other programs; {fix}"
+        );
+        Ok((unit, shown))
+    }
+
+    fn broker(
+        &self,
+        unit: &str,
+        shown: &systemctl::Properties,
+        settings: &Settings,
+    ) -> anyhow::Result<Broker> {
+        let assignments = strings(self.pid, "environ")?;
+        let pairs = assignments.iter().filter_map(|it| it.split_once('='));
+        let variables = Variables::from_iter(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let mut options = Vec::from_iter(
+            self.arguments[1..]
+                .iter()
+                .take_while(|it| !is_main_class(it))
+                .cloned(),
+        );
+        let index = options
+            .windows(2)
+            .position(|it| it[0] == "-cp" || it[0] == "-classpath");
+        let class_path = index.and_then(|index| options.drain(index..index + 2).next_back());
+        let class_path = class_path
+            .or(variables.get("CLASSPATH").cloned())
+            .unwrap_or_default();
+        let (directory, runtime) = (self.link("cwd")?, self.link("exe")?);
+        let parts = user_of(self.pid)?
+            .act()
+            .map(|_user| ClassPath::read(&class_path, &directory))?;
+        let classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
+        let is_named = |jar: &PathBuf| self.read(jar).is_ok_and(|content| has_class(&content, &classes));
+        let (named, added_jars): (Vec<_>, _) = parts.added.into_iter().partition(is_named);
+        let search_path = std::env::split_paths(variables.get("PATH").map_or("", String::as_str));
+        let launcher = search_path
+            .map(|it| directory.join(it).join(&self.arguments[0]))
+            .find(|it| it.is_file());
+        let broker = Broker {
+            account: Account::of(&user_of(self.pid)?)?,
+            version: parts.version,
+            added_jars,
+            options,
+            plugins: [parts.external, named].concat(),
+            class_path,
+            variables,
+            launcher: launcher.unwrap_or(runtime.clone()),
+            runtime,
+            start_script: parts.start_script,
+            file_limit: jvm::read(self.pid)?.context("it has exited")?.file_limit,
+            output: self
+                .output()
+                .filter(|_| !["file", "append", "truncate"].contains(&shown.get("StandardOutput"))),
+            ..Broker::default()
+        };
+        Ok(Broker {
+            unit: describe_unit(unit, shown, &broker, &directory),
+            ..broker
+        })
+    }
+
+    /// Returns the file that receives stdout, and whether it was opened for appending.
+    fn output(&self) -> Option<(PathBuf, bool)> {
+        let path = self.link("fd/1").ok().filter(|path| path.is_absolute())?;
+        let info = fs::read_to_string(format!("/proc/{}/fdinfo/1", self.pid)).ok()?;
+        let flags =
+            u32::from_str_radix(info.lines().find_map(|it| it.strip_prefix("flags:"))?.trim(), 8).ok()?;
+        Some((path, flags & rustix::fs::OFlags::APPEND.bits() != 0))
+    }
+
+    /// Reads the files that the broker names. A word that only looks like a path is skipped.
+    fn files(&self, broker: &Broker, settings: &Settings) -> Files {
+        let read = |paths: BTreeSet<PathBuf>| {
+            Files::from_iter(
+                paths
+                    .into_iter()
+                    .filter_map(|it| Some((it.clone(), self.read(&it).ok()?))),
+            )
+        };
+        let mut paths = &references::stores(settings) | &references::paths(environment::inputs(broker));
+        paths.extend(broker.plugins.iter().flat_map(|entry| expand(entry)));
+        let mut files = read(paths);
+        let resolved = references::resolve(settings, &broker.variables, &files);
+        let jaas = environment::jaas(broker)
+            .and_then(|path| Some(String::from_utf8_lossy(files.get(&path)?).into_owned()));
+        files.extend(read(references::paths(resolved.values().chain(&jaas))));
+        files
+    }
+
+    fn read(&self, path: &Path) -> anyhow::Result<Vec<u8>> {
+        read_as(self.pid, path, FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))
+    }
+
+    /// Returns the target of a link in `/proc`. An update or a log rotation may have replaced that file.
+    fn link(&self, name: &str) -> std::io::Result<PathBuf> {
+        let target = fs::read_link(format!("/proc/{}/{name}", self.pid))?;
+        Ok(target.to_string_lossy().trim_end_matches(" (deleted)").into())
+    }
+}
+
+fn describe_unit(name: &str, shown: &systemctl::Properties, broker: &Broker, directory: &Path) -> Unit {
+    let has_drop_in = drop_in(name, DROP_IN).exists();
+    let has_user = shown.get("User") == broker.account.user;
+    let has_limit = shown
+        .get("LimitNOFILE")
+        .parse()
+        .ok()
+        .is_none_or(|limit: u64| limit >= broker.file_limit);
+    let has_directory = Path::new("/")
+        .join(shown.get("WorkingDirectory"))
+        .canonicalize()
+        .is_ok_and(|it| it == directory);
+    let directives = [
+        (has_user, "User", broker.account.user.clone()),
+        (has_user, "Group", broker.account.group.clone()),
+        (has_limit, "LimitNOFILE", broker.file_limit.to_string()),
+        (has_directory, "WorkingDirectory", directory.display().to_string()),
+    ];
+    // An earlier drop-in may be the source of a value, and will be replaced.
+    let lacking = directives
+        .into_iter()
+        .filter(|(is_set, ..)| has_drop_in || !is_set);
+    let mut variables = shown.variables();
+    variables.retain(|name, _| broker.variables.contains_key(name));
+    Unit {
+        name: name.to_owned(),
+        has_drop_in,
+        variables,
+        directives: lacking.map(|(_, key, value)| (key.to_owned(), value)).collect(),
+    }
+}
+
+fn strings(pid: u32, name: &str) -> std::io::Result<Vec<String>> {
+    let content = fs::read(format!("/proc/{pid}/{name}"))?;
+    Ok(String::from_utf8_lossy(&content)
+        .split_terminator('\0')
+        .map(str::to_owned)
+        .collect())
+}
+
+/// Returns the TCP ports in use. A host without IPv6 lacks the second table.
+pub(super) fn listening_ports() -> BTreeSet<u16> {
+    let tables = String::from_iter(
+        ["/proc/net/tcp", "/proc/net/tcp6"]
+            .into_iter()
+            .flat_map(fs::read_to_string),
+    );
+    let port = |line: &str| match Vec::from_iter(line.split_whitespace())[..] {
+        [_, address, _, TCP_LISTEN, ..] => u16::from_str_radix(address.rsplit_once(':')?.1, 16).ok(),
+        _ => None,
+    };
+    tables.lines().filter_map(port).collect()
+}

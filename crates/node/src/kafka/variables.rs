@@ -1,0 +1,69 @@
+//! The environment variables from which Kafka's scripts build the JVM's command line.
+
+use std::collections::BTreeMap;
+
+use super::jvm::{HEAP_OPTIONS, RELEASE_SPECIFIC, size_bytes};
+
+/// Names and values of environment variables.
+pub type Variables = BTreeMap<String, String>;
+
+/// The variable for system properties and agents.
+pub const OPTIONS: &str = "KAFKA_OPTS";
+/// The variable for the options of JMX.
+pub const JMX: &str = "KAFKA_JMX_OPTS";
+/// The variable for the options of Log4j.
+pub const LOGGING: &str = "KAFKA_LOG4J_OPTS";
+/// The variable for the directory of the application logs.
+pub const LOG_DIR: &str = "LOG_DIR";
+/// The variable for the size of the heap.
+pub const HEAP: &str = "KAFKA_HEAP_OPTS";
+/// The variable for the other `-X` options.
+pub const TUNING: &str = "KAFKA_JVM_PERFORMANCE_OPTS";
+/// The option for the host that JMX advertises.
+pub const RMI_HOST: &str = "-Djava.rmi.server.hostname=";
+/// The option that the scripts derive from the variable `JMX_PORT`.
+pub const JMX_PORT: &str = "-Dcom.sun.management.jmxremote.port=";
+const CONTROLLER_HEAP_MAX_GIB: u64 = 2;
+
+/// The variable of the options with each prefix. The first row that matches applies.
+#[rustfmt::skip]
+const PREFIXES: [(Option<&str>, &[&str]); 7] = [
+    (None, &RELEASE_SPECIFIC),
+    (None, &[JMX_PORT]),
+    (Some(HEAP), &HEAP_OPTIONS),
+    (Some(JMX), &["-Dcom.sun.management.", RMI_HOST]),
+    (Some(LOGGING), &["-Dlog4j.configuration", "-Dlog4j2.configuration"]),
+    (Some(TUNING), &["-X", "-Djava.awt.headless="]),
+    (Some(OPTIONS), &["-D", "-javaagent:", "-agentpath:", "-agentlib:", "--add-"]),
+];
+
+/// Returns the variable that passes an option to another release; `None` if each release's script sets it.
+pub fn variable_of(option: &str) -> Option<&'static str> {
+    PREFIXES
+        .iter()
+        .find(|(_, prefixes)| prefixes.iter().any(|it| option.starts_with(it)))?
+        .0
+}
+
+/// Returns the heap options of a dedicated controller, given those of a broker.
+pub fn controller_heap(broker: &str) -> String {
+    match option(broker, "-Xmx").and_then(size_bytes) {
+        Some(bytes) if bytes <= CONTROLLER_HEAP_MAX_GIB << 30 => broker.to_owned(),
+        _ => format!("-Xmx{CONTROLLER_HEAP_MAX_GIB}G"),
+    }
+}
+
+/// Returns true if a shell can set the variable, and it is not one that every host or container has its own value of.
+pub fn is_exportable(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|it| it == '_' || it.is_ascii_alphanumeric())
+        && !matches!(name, "PATH" | "HOSTNAME")
+}
+
+/// Returns the rest of the last option that starts with `prefix`.
+pub fn option<'a>(options: &'a str, prefix: &str) -> Option<&'a str> {
+    options
+        .split_whitespace()
+        .rev()
+        .find_map(|option| option.strip_prefix(prefix))
+}

@@ -1,0 +1,167 @@
+//! Runs this program as root on other hosts. SSH and Ansible only carry its stdin and stdout.
+//!
+//! A process has one connection to each host, which all its sites and threads share.
+
+mod ansible;
+mod connection;
+mod ssh;
+
+use std::collections::BTreeMap;
+use std::io::{self, Cursor, Read};
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, ensure};
+use itertools::Itertools;
+use kraft_bridge_node::host::{HostRequest, HostTask};
+use kraft_bridge_terminal::error_message;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::ansible::list_hosts;
+use self::connection::Connection;
+use crate::Exchange;
+use crate::hook::Hosts;
+use crate::process::{concurrently, wait};
+
+/// The timeout of the commands that have no `--hook-timeout`.
+pub(crate) const TIMEOUT: Duration = Duration::from_mins(10);
+
+type Slot = Arc<Mutex<Option<Connection>>>;
+static CONNECTIONS: Mutex<BTreeMap<Remote, Slot>> = Mutex::new(BTreeMap::new());
+
+/// A host, and the means to reach it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Remote {
+    /// A destination of `ssh`, or a name in the inventory.
+    pub name: String,
+    /// The absolute path of the Ansible inventory; `None` for plain SSH.
+    pub inventory: Option<PathBuf>,
+}
+
+/// Closes all connections, which removes the copies of this program. A host also removes its copy when its SSH
+/// connection ends in any other way.
+pub fn disconnect() {
+    let slots = Vec::from_iter(std::mem::take(&mut *CONNECTIONS.lock()).into_values());
+    let results = concurrently(&slots, |slot| {
+        slot.lock().take().map_or(Ok(()), Connection::close)
+    });
+    for error in results.into_iter().filter_map(Result::err) {
+        tracing::warn!(
+            error = error_message(&error),
+            "Failed to remove the temporary copy of kraft-bridge"
+        );
+    }
+}
+
+impl Remote {
+    /// Runs a task for systemd.
+    pub(crate) fn run<T: HostTask>(&self, task: T, timeout: Duration) -> anyhow::Result<T::Output> {
+        self.run_with(task, || Ok(io::empty()), timeout)
+    }
+
+    /// Runs a task whose request is followed by an `attachment`.
+    pub(crate) fn run_with<T: HostTask, R: Read + Send + 'static>(
+        &self,
+        task: T,
+        attachment: impl Fn() -> anyhow::Result<R>,
+        timeout: Duration,
+    ) -> anyhow::Result<T::Output> {
+        let request = serde_json::to_string::<HostRequest>(&task.into())? + "\n";
+        let response = self.retrying(true, |mut command| {
+            command.args(["run-task", "--host"]);
+            last_line(
+                command,
+                Cursor::new(request.clone()).chain(attachment()?),
+                timeout,
+            )
+        })?;
+        let result: Result<_, String> =
+            serde_json::from_str(&response).context("the output of the task is invalid")?;
+        result.map_err(|problem| anyhow!(problem))
+    }
+
+    /// Runs a task on a node's directories.
+    pub(crate) fn deliver(&self, hosts: &Hosts<'_>, exchange: &Exchange<'_>) -> anyhow::Result<()> {
+        // A change may still be running on the host after its connection has ended.
+        self.retrying(exchange.task.row().is_check, |command| {
+            hosts.run_task("", command, exchange)
+        })
+    }
+
+    /// Calls `run` with the command that starts kraft-bridge. A reboot can show only when the connection is next used.
+    fn retrying<T>(&self, may_repeat: bool, run: impl Fn(Command) -> anyhow::Result<T>) -> anyhow::Result<T> {
+        let slot = Arc::clone(CONNECTIONS.lock().entry(self.clone()).or_default());
+        let (command, id) = self.program(&slot)?;
+        run(command).or_else(|error| {
+            let is_intact = slot
+                .lock()
+                .as_mut()
+                .is_some_and(|it| it.id == id && it.responds());
+            if is_intact || !may_repeat {
+                Err(error)
+            } else {
+                run(self.program(&slot)?.0)
+            }
+        })
+    }
+
+    /// Returns the command that starts kraft-bridge, and the id of its connection.
+    fn program(&self, slot: &Slot) -> anyhow::Result<(Command, u64)> {
+        let mut slot = slot.lock();
+        slot.take_if(|connection| !connection.is_open());
+        let connection = match &mut *slot {
+            Some(connection) => connection,
+            empty => empty.insert(Connection::open(self)?),
+        };
+        Ok((connection.program(), connection.id))
+    }
+}
+
+/// Runs a command, and returns its stdout.
+fn output(
+    mut command: Command,
+    mut input: impl Read + Send + 'static,
+    timeout: Duration,
+) -> anyhow::Result<String> {
+    // Ctrl-C must not interrupt a restart.
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .process_group(0);
+    let mut child = command
+        .spawn()
+        .with_context(|| format!("cannot run {}", command.get_program().display()))?;
+    let mut stdin = child.stdin.take().context("stdin is not a pipe")?;
+    // A command need not read all of its input, and one that does detects a truncation.
+    thread::Builder::new().spawn(move || io::copy(&mut input, &mut stdin))?;
+    let output = wait(child, timeout)?
+        .with_context(|| format!("there was no result within {timeout:?} (--hook-timeout)"))?;
+    let problem = String::from_utf8_lossy(&output.stderr)
+        .split_whitespace()
+        .join(" ");
+    ensure!(
+        output.status.success(),
+        "{}",
+        format!("{problem} ({})", output.status).trim_start()
+    );
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Returns the last line of [`output`], because a login script may print others.
+fn last_line(
+    command: Command,
+    input: impl Read + Send + 'static,
+    timeout: Duration,
+) -> anyhow::Result<String> {
+    Ok(output(command, input, timeout)?
+        .lines()
+        .next_back()
+        .unwrap_or_default()
+        .to_owned())
+}

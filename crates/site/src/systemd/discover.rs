@@ -1,0 +1,247 @@
+//! Finds the brokers' hosts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
+use itertools::Itertools;
+use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
+use kraft_bridge_node::host::{Locate, Survey, Surveyed, SurveyedBroker};
+use kraft_bridge_plan::Host;
+use kraft_bridge_protocol::{NodeId, properties};
+use kraft_bridge_terminal::error_message;
+use serde::{Deserialize, Serialize};
+
+use super::Fleet;
+use crate::process::concurrently;
+use crate::remote::{Remote, TIMEOUT, list_hosts};
+
+/// The hosts that the operator has named.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Access {
+    /// Destinations of `ssh`. The other hosts are reached under their advertised names, with the first one's user.
+    Ssh(Vec<String>),
+    /// The hosts of an inventory.
+    Ansible {
+        /// Its absolute path.
+        inventory: PathBuf,
+        /// The pattern that selects the hosts.
+        pattern: String,
+    },
+}
+
+/// A search for hosts, which adds them to a fleet.
+pub struct Discovery {
+    /// The hosts that were found so far.
+    pub fleet: Fleet,
+    directory: PathBuf,
+    /// The hosts that were contacted, each with its state or the reason why that is unknown.
+    pub(super) hosts: BTreeMap<Remote, Result<Surveyed, String>>,
+    /// The brokers that were found running.
+    running: BTreeSet<NodeId>,
+}
+
+impl Discovery {
+    /// Surveys the named hosts and those of the fleet's brokers. Copies of files go to `directory`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the inventory cannot be read.
+    pub fn begin(fleet: Fleet, directory: &Path) -> anyhow::Result<Discovery> {
+        let (names, inventory) = match &fleet.access {
+            Access::Ssh(names) => (names.clone(), None),
+            Access::Ansible { inventory, pattern } => {
+                (list_hosts(inventory, pattern)?, Some(inventory.clone()))
+            }
+        };
+        let named = names.into_iter().map(|name| Remote {
+            name,
+            inventory: inventory.clone(),
+        });
+        let remotes = Vec::from_iter(named.chain(fleet.brokers.values().map(|it| it.remote.clone())));
+        let mut discovery = Discovery {
+            fleet,
+            directory: directory.to_owned(),
+            hosts: BTreeMap::new(),
+            running: BTreeSet::new(),
+        };
+        discovery.survey(remotes);
+        Ok(discovery)
+    }
+
+    /// Adds the brokers of the named hosts to a new fleet.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless they belong to exactly one cluster.
+    pub fn add_named(&mut self) -> anyhow::Result<()> {
+        let clusters = Vec::from_iter(found(&self.hosts).unique_by(|(_, broker)| cluster_of(broker)));
+        ensure!(
+            !clusters.is_empty(),
+            "no Kafka broker was found{}",
+            self.problems(None)
+        );
+        ensure!(
+            clusters.len() == 1,
+            "the hosts run brokers of several clusters: {}; name only those of one with --ssh or --ansible-hosts",
+            clusters
+                .iter()
+                .map(|(remote, broker)| format!("broker {} on {}", broker.id, remote.name))
+                .join(", ")
+        );
+        self.add(|_| true)
+    }
+
+    /// Adds the running brokers of a cluster on the surveyed hosts, and on the advertised hosts in `registered`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a registered broker is neither found nor in the fleet.
+    pub fn add_cluster(
+        &mut self,
+        cluster_id: Option<&str>,
+        registered: &BTreeMap<NodeId, Host>,
+    ) -> anyhow::Result<()> {
+        let known = BTreeSet::from_iter(self.fleet.brokers.keys().chain(registered.keys()).copied());
+        let is_member = |it: &SurveyedBroker| match &it.cluster_id {
+            Some(id) => Some(id.as_str()) == cluster_id,
+            None => known.contains(&it.id),
+        };
+        self.add(is_member)?;
+        let missing = registered.iter().filter(|(id, _)| !self.running.contains(id));
+        self.survey(missing.filter_map(|(_, host)| self.by_name(host)).collect());
+        self.add(is_member)?;
+        let missing = registered
+            .iter()
+            .filter(|(id, _)| !self.fleet.brokers.contains_key(id));
+        let problems = missing.map(|(id, host)| {
+            format!(
+                "broker {id} is registered at {host}, but was not found{}",
+                self.problems(self.by_name(host))
+            )
+        });
+        let (problems, fix) = (
+            problems.collect_vec().join("\n"),
+            match self.fleet.access {
+                Access::Ssh(_) => "if SSH reaches its host under another name, add that to --ssh",
+                Access::Ansible { .. } => "its host must be in the inventory",
+            },
+        );
+        ensure!(problems.is_empty(), "{problems}\n{fix}");
+        Ok(())
+    }
+
+    /// Returns the host that has a name or an address. It is surveyed, which may have failed.
+    pub(super) fn locate(&mut self, host: &str) -> anyhow::Result<Remote> {
+        let reached = Vec::from_iter(
+            self.hosts
+                .iter()
+                .filter(|(_, it)| it.is_ok())
+                .map(|(remote, _)| remote),
+        );
+        let results = concurrently(&reached, |remote| {
+            remote.run(Locate([host.to_owned()].into()), TIMEOUT)
+        });
+        let owners = reached
+            .into_iter()
+            .zip(results)
+            .filter(|(_, names)| names.as_ref().is_ok_and(|it| !it.is_empty()));
+        let owner = owners.map(|(remote, _)| remote).exactly_one().ok();
+        let named = self.hosts.keys().find(|remote| remote.name == host);
+        let remote = owner.or(named).cloned().or(self.by_name(host));
+        let remote = remote
+            .with_context(|| format!("no reachable host of the inventory has the address {host}; add it"))?;
+        self.survey(vec![remote.clone()]);
+        Ok(remote)
+    }
+
+    fn by_name(&self, host: &str) -> Option<Remote> {
+        let Access::Ssh(names) = &self.fleet.access else {
+            return None;
+        };
+        let user = names.first()?.trim_start_matches("ssh://").rsplit_once('@');
+        Some(Remote {
+            name: user.map_or(host.to_owned(), |(user, _)| format!("{user}@{host}")),
+            inventory: None,
+        })
+    }
+
+    fn survey(&mut self, remotes: Vec<Remote>) {
+        let new = Vec::from_iter(
+            BTreeSet::from_iter(remotes)
+                .into_iter()
+                .filter(|it| !self.hosts.contains_key(it)),
+        );
+        let results = concurrently(&new, |remote| remote.run(Survey, TIMEOUT));
+        let results = results
+            .into_iter()
+            .map(|it| it.map_err(|error| error_message(&error)));
+        self.hosts.extend(new.into_iter().zip(results));
+    }
+
+    fn add(&mut self, is_member: impl Fn(&SurveyedBroker) -> bool) -> anyhow::Result<()> {
+        let members = found(&self.hosts)
+            .filter(|(_, broker)| is_member(broker))
+            .sorted_by_key(|(_, it)| it.id);
+        for same in members.as_slice().chunk_by(|one, other| one.1.id == other.1.id) {
+            let (remote, broker) = same[0];
+            // One host can have several names.
+            if let Some((other, _)) = same.iter().find(|(_, it)| it.config != broker.config) {
+                bail!(
+                    "{} and {} both run a broker {}; stop the one that is not part of the cluster",
+                    remote.name,
+                    other.name,
+                    broker.id
+                );
+            }
+            if self.running.insert(broker.id) {
+                self.fleet.add_broker(&self.directory, remote, broker)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists why one host, or each, has yielded no further broker. Each line follows a line break.
+    fn problems(&self, only: Option<Remote>) -> String {
+        let hosts = self
+            .hosts
+            .iter()
+            .filter(|(remote, _)| only.as_ref().is_none_or(|it| it == *remote));
+        let lines = hosts.filter_map(|(remote, host)| match host {
+            Err(problem) if problem.contains(&remote.name) => Some(problem.clone()),
+            Err(problem) => Some(format!("{}: {problem}", remote.name)),
+            Ok(host) if !host.skipped.is_empty() => {
+                Some(format!("{}: {}", remote.name, host.skipped.join("; ")))
+            }
+            Ok(host) => host
+                .brokers
+                .is_empty()
+                .then(|| format!("{}: no broker is running", remote.name)),
+        });
+        lines.map(|line| format!("\n{line}")).collect()
+    }
+}
+
+fn found(
+    hosts: &BTreeMap<Remote, Result<Surveyed, String>>,
+) -> impl Iterator<Item = (&Remote, &SurveyedBroker)> {
+    hosts.iter().flat_map(|(remote, host)| {
+        host.iter()
+            .flat_map(|it| &it.brokers)
+            .map(move |broker| (remote, broker))
+    })
+}
+
+/// Returns a value that the brokers of one cluster share. Old releases do not store the cluster id.
+fn cluster_of(broker: &SurveyedBroker) -> Option<String> {
+    let connect = || {
+        properties::decode(&broker.config.0)
+            .ok()?
+            .remove(ZOOKEEPER_CONNECT)
+    };
+    broker
+        .cluster_id
+        .clone()
+        .or_else(|| Some(connect()?.split([',', '/']).sorted().join(",")))
+}

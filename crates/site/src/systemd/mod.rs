@@ -1,0 +1,185 @@
+//! Clusters whose brokers are systemd services, and the directory `PLAN/hosts`.
+//!
+//! ```text
+//! hosts.json             the Fleet
+//! broker-ID.properties   the configuration that a broker last had
+//! brokers/ID/            copies of the files that it names, at their paths on its host
+//! ```
+
+mod controllers;
+mod definition;
+mod discover;
+mod preflight;
+mod site;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use kraft_bridge_config::View;
+use kraft_bridge_files::atomic_file::parent;
+use kraft_bridge_node::host::archive::Archive;
+use kraft_bridge_node::host::{Broker, SurveyedBroker, environment};
+use kraft_bridge_observe::journal::read_json;
+use kraft_bridge_plan::{Node, Plan, Program};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_tunnel::Route;
+use serde::{Deserialize, Serialize};
+
+pub use self::discover::{Access, Discovery};
+pub use self::preflight::HostChanges;
+pub(crate) use self::site::Systemd;
+use crate::files::{copy_of, create_directories, update};
+use crate::remote::Remote;
+
+const FLEET: &str = "hosts.json";
+
+/// The hosts of a cluster. It contains secrets.
+#[derive(Serialize, Deserialize)]
+pub struct Fleet {
+    access: Access,
+    archives: Vec<Archive>,
+    brokers: BTreeMap<NodeId, BrokerHost>,
+    controllers: BTreeMap<NodeId, ControllerHost>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct BrokerHost {
+    remote: Remote,
+    process: Broker,
+    /// The files of which the plan has copies.
+    files: BTreeSet<PathBuf>,
+}
+
+/// The place of a dedicated controller.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ControllerHost {
+    /// Its host in the manifest, which `plan --refresh` can change.
+    host: String,
+    remote: Remote,
+    unit: String,
+    port_offset: u16,
+}
+
+impl Fleet {
+    /// Creates a fleet without nodes.
+    pub fn new(access: Access) -> Fleet {
+        Fleet {
+            access,
+            archives: Vec::new(),
+            brokers: BTreeMap::new(),
+            controllers: BTreeMap::new(),
+        }
+    }
+
+    /// Reads the hosts of a plan; `None` unless it was created with `--ssh` or `--ansible`.
+    pub fn load(plan: &Plan) -> anyhow::Result<Option<Fleet>> {
+        let path = plan.hosts().join(FLEET);
+        let read =
+            || read_json(&path)?.with_context(|| format!("{} is missing; create a new plan", path.display()));
+        plan.has_hosts().then(read).transpose()
+    }
+
+    /// Writes the fleet. Returns true if it has changed.
+    pub fn save(&self, directory: &Path) -> anyhow::Result<bool> {
+        Ok(update(&directory.join(FLEET), &serde_json::to_vec_pretty(self)?)?)
+    }
+
+    /// Replaces the named hosts. The nodes follow an inventory that has moved.
+    pub fn set_access(&mut self, access: Access) {
+        let remotes = self.brokers.values_mut().map(|it| &mut it.remote);
+        for remote in remotes.chain(self.controllers.values_mut().map(|it| &mut it.remote)) {
+            if let (Some(old), Access::Ansible { inventory, .. }) = (&mut remote.inventory, &access) {
+                old.clone_from(inventory);
+            }
+        }
+        self.access = access;
+    }
+
+    /// Adds archives, each of which replaces any other of its release line.
+    pub fn add_archives(&mut self, archives: &[Archive]) {
+        for archive in archives {
+            self.archives
+                .retain(|other| other.version().line() != archive.version().line());
+            self.archives.push(archive.clone());
+        }
+    }
+
+    /// Returns the brokers' processes.
+    pub fn brokers(&self) -> impl Iterator<Item = (NodeId, &Broker)> {
+        self.brokers.iter().map(|(id, host)| (*id, &host.process))
+    }
+
+    /// Returns the files and variables of a broker, by default the first, from their copies in `directory`.
+    pub fn view(&self, directory: &Path, broker: Option<NodeId>) -> View {
+        let Some((id, process)) = self.brokers().find(|(id, _)| broker.is_none_or(|it| it == *id)) else {
+            return View::LOCAL;
+        };
+        let mut view = View::container(
+            copy_of(directory, id, "/".as_ref()),
+            environment::of_broker(process),
+        );
+        view.route = Route::DIRECT;
+        view
+    }
+
+    /// Returns the view of the broker that a node is, or is modeled on.
+    pub fn view_of(&self, plan: &Plan, node: &Node) -> View {
+        self.view(&plan.hosts(), Some(definition::template(plan, node)))
+    }
+
+    /// Unpacks the target release into an empty directory of this host, and returns its home.
+    pub fn unpack_target(&self, plan: &Plan, directory: &Path) -> anyhow::Result<PathBuf> {
+        let archive = self.archive(plan, Program::KafkaNew)?;
+        archive.unpack(open(archive)?, directory)
+    }
+
+    /// Adds or updates a broker, and writes the copies of its files.
+    fn add_broker(
+        &mut self,
+        directory: &Path,
+        remote: &Remote,
+        found: &SurveyedBroker,
+    ) -> anyhow::Result<()> {
+        update(&config_of(directory, found.id), &found.config.0)?;
+        for (path, content) in &found.files {
+            // A path such as `bin/../config/file` also needs the directories that it passes through.
+            parent(path)
+                .ancestors()
+                .try_for_each(|it| create_directories(&copy_of(directory, found.id, it)))?;
+            update(&copy_of(directory, found.id, path), &content.0)?;
+        }
+        // A rollback needs the process from before the drop-in.
+        let known = self
+            .brokers
+            .remove(&found.id)
+            .filter(|it| it.remote == *remote && found.broker.unit.has_drop_in);
+        let process = known.map_or_else(|| found.broker.clone(), |it| it.process);
+        let files = found.files.keys().cloned().collect();
+        self.brokers.insert(
+            found.id,
+            BrokerHost {
+                remote: remote.clone(),
+                process,
+                files,
+            },
+        );
+        Ok(())
+    }
+}
+
+/// Returns the path of the copy of a broker's configuration.
+pub fn config_of(directory: &Path, broker: NodeId) -> PathBuf {
+    directory.join(format!("broker-{broker}.properties"))
+}
+
+fn open(archive: &Archive) -> anyhow::Result<File> {
+    File::open(&archive.path).map_err(|error| {
+        anyhow::anyhow!(
+            "cannot open {}: {error}; restore it, or run `kraft-bridge plan --refresh PLAN --kafka-archive FILE`",
+            archive.path.display()
+        )
+    })
+}

@@ -1,0 +1,133 @@
+//! Checks the hosts for every program of a plan, and lists what `apply` will write.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_node::host::{Check, Readiness, Software};
+use kraft_bridge_plan::{Node, Plan, Program, Stage};
+use kraft_bridge_protocol::text::{Escaped, short_list};
+use kraft_bridge_terminal::error_message;
+use serde::Serialize;
+
+use super::{Fleet, open};
+use crate::process::concurrently;
+use crate::remote::TIMEOUT;
+
+/// The paths that were or will be written on each host, and the users that are created there.
+#[derive(Debug, Default, Serialize)]
+pub struct HostChanges(BTreeMap<String, Changes>);
+
+#[derive(Debug, Default, Serialize)]
+struct Changes {
+    paths: BTreeSet<PathBuf>,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    users: BTreeSet<String>,
+}
+
+impl Fleet {
+    /// Reports what would keep a node from being installed or started in any stage. Changes nothing.
+    pub fn preflight(&self, plan: &Plan) -> (Vec<Finding>, HostChanges) {
+        let (nodes, mut changes) = (&plan.manifest.nodes, HostChanges::default());
+        let checked = concurrently(nodes, |node| {
+            self.check(plan, node, &plan.manifest.programs(node), TIMEOUT)
+        });
+        let mut findings = Vec::from_iter(self.added_jars());
+        for (node, result) in nodes.iter().zip(checked) {
+            let host = self
+                .place(plan, node)
+                .map_or(node.host.to_string(), |(remote, _)| remote.name.clone());
+            let failed = |error| {
+                vec![Readiness {
+                    problem: Some(error_message(&error)),
+                    ..Readiness::default()
+                }]
+            };
+            for readiness in result.unwrap_or_else(failed) {
+                findings.extend(
+                    readiness
+                        .problem
+                        .map(|problem| Code::HostNotReady.at(&host, problem)),
+                );
+                changes.add(&host, readiness.paths, readiness.new_user);
+            }
+        }
+        (findings.into_iter().sorted().dedup().collect(), changes)
+    }
+
+    /// Checks the programs of one node in one round trip.
+    pub(super) fn check(
+        &self,
+        plan: &Plan,
+        node: &Node,
+        programs: &[(Program, Stage)],
+        timeout: Duration,
+    ) -> anyhow::Result<Vec<Readiness>> {
+        let definitions = programs
+            .iter()
+            .map(|(program, stage)| self.definition(plan, node, *program, *stage));
+        let definitions: Vec<_> = definitions.try_collect()?;
+        let mut results = self
+            .place(plan, node)?
+            .0
+            .run(Check(definitions.clone()), timeout)?;
+        for (definition, readiness) in definitions.iter().zip(&mut results) {
+            if let (Software::Release(archive), true) = (&definition.software, readiness.lacks_software)
+                && let Err(error) = open(archive)
+            {
+                readiness.problem = Some(error_message(&error));
+            }
+        }
+        Ok(results)
+    }
+
+    fn added_jars(&self) -> impl Iterator<Item = Finding> {
+        self.brokers
+            .values()
+            .filter(|it| !it.process.added_jars.is_empty())
+            .map(|host| {
+                let names = host
+                    .process
+                    .added_jars
+                    .iter()
+                    .filter_map(|jar| jar.file_name()?.to_str());
+                Code::JarsNotMigrated.at(
+                    &host.remote.name,
+                    format!("the new release will lack {}", short_list(names)),
+                )
+            })
+    }
+}
+
+impl HostChanges {
+    /// Returns true if no host has a change.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn add(&mut self, host: &str, paths: BTreeSet<PathBuf>, user: Option<String>) {
+        if !paths.is_empty() {
+            let changes = self.0.entry(host.to_owned()).or_default();
+            changes.paths.extend(paths);
+            changes.users.extend(user);
+        }
+    }
+}
+
+impl fmt::Display for HostChanges {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (host, Changes { paths, users }) in &self.0 {
+            writeln!(f, "  {}", Escaped(host))?;
+            paths
+                .iter()
+                .try_for_each(|path| writeln!(f, "    {}", Escaped(&path.to_string_lossy())))?;
+            users
+                .iter()
+                .try_for_each(|user| writeln!(f, "    the system user {}", Escaped(user)))?;
+        }
+        Ok(())
+    }
+}
