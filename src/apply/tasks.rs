@@ -149,7 +149,7 @@ impl<'a> Driver<'a> {
     }
 }
 
-/// Lists the problems with their nodes. One playbook fails for several nodes with the same message.
+/// Lists the problems with their nodes. Several nodes can fail with the same message.
 fn describe(problems: &[(&Node, String)]) -> String {
     let line = |group: &[(&Node, String)]| {
         let nodes = group

@@ -67,7 +67,7 @@ pub(super) struct ExecutorArgs {
     /// with the same stdin and stdout. Default: run them on this host.
     #[arg(long, value_name = "SCRIPT")]
     node_hook: Option<PathBuf>,
-    /// Control the nodes with the built-in Ansible role and this inventory.
+    /// For a plan from --broker-config: control the units or run the commands that this Ansible inventory declares.
     #[arg(long, value_name = "INVENTORY", conflicts_with_all = ["hook", "node_hook"])]
     ansible: Option<PathBuf>,
     /// Stop and start the nodes by hand, although the last run had --hook or --ansible.
@@ -84,7 +84,7 @@ pub(super) struct ExecutorArgs {
     /// Maximum wait for a node or its replicas at each step. There is no limit if you stop and start the nodes.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = TIMEOUT)]
     timeout: Duration,
-    /// Maximum run time of a script, a playbook, the stop or start of a container, or a step on data directories.
+    /// Maximum run time of a script, an installation, the stop or start of a node, or a step on data directories.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = HOOK_TIMEOUT)]
     hook_timeout: Duration,
 }

@@ -41,6 +41,16 @@ pub struct Access {
     pub mode: u32,
 }
 
+impl From<fs::Metadata> for Access {
+    fn from(file: fs::Metadata) -> Access {
+        Access {
+            uid: file.uid(),
+            gid: file.gid(),
+            mode: file.mode() & 0o777,
+        }
+    }
+}
+
 impl Access {
     /// Returns the access for a file of `user`.
     pub fn of(user: &User, mode: u32) -> Access {

@@ -1,18 +1,27 @@
-//! `--ansible`: runs the role in `packaging/ansible` once per action. The binary contains a copy of it.
+//! `apply --ansible` for a plan from `--broker-config`: the inventory declares each program's unit or commands.
+//!
+//! The role in `packaging/ansible` only evaluates those variables, on this host. Node tasks do the work.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anyhow::{bail, ensure};
+use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_terminal::error_message;
-use serde_json::{Value, json};
+use kraft_bridge_files::atomic_file::parent;
+use kraft_bridge_node::host::{Content, Declaration, Declared, DeclaredAction};
+use kraft_bridge_plan::{Node, Program};
+use kraft_bridge_protocol::NodeId;
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::json;
 
+use crate::files::{self, read};
 use crate::hook::Hosts;
-use crate::process::{CONCURRENCY_MAX, Job};
-use crate::{Exchange, PerNode, Service, Site, Verb, files};
+use crate::process::{Job, concurrently, on_threads, require_all};
+use crate::remote::Remote;
+use crate::{Exchange, PerNode, Service, Site, Verb};
 
 macro_rules! embed {
     ($($name:literal),* $(,)?) => {
@@ -20,21 +29,17 @@ macro_rules! embed {
     };
 }
 
-const PROGRAM: &str = "ansible-playbook";
-/// The name of a playbook's directory and log in the plan.
-const NAME: &str = "ansible";
-const PLAYBOOK: &str = "apply.yml";
-const FILES: &[(&str, &str)] = &embed![
-    "apply.yml",
+const FILES: [(&str, &str); 3] = embed![
+    "variables.yml",
     "roles/kraft_bridge/defaults/main.yml",
-    "roles/kraft_bridge/library/kraft_bridge_file.py",
-    "roles/kraft_bridge/meta/main.yml",
-    "roles/kraft_bridge/tasks/check.yml",
-    "roles/kraft_bridge/tasks/main.yml",
-    "roles/kraft_bridge/tasks/run.yml",
-    "roles/kraft_bridge/tasks/start.yml",
-    "roles/kraft_bridge/tasks/stop.yml",
+    "roles/kraft_bridge/tasks/main.yml"
 ];
+
+/// The number of checks at a time. They can all be for one host, whose sshd allows ten sessions on a connection.
+const SESSIONS_MAX: usize = 8;
+
+/// The hosts that match each program of each node, by the node's id and host. A playbook takes seconds.
+static EVALUATED: Mutex<BTreeMap<(NodeId, String, Program), Vec<Match>>> = Mutex::new(BTreeMap::new());
 
 /// Hosts in an inventory.
 pub(crate) struct Ansible<'a> {
@@ -42,111 +47,195 @@ pub(crate) struct Ansible<'a> {
     pub(crate) inventory: &'a Path,
 }
 
+/// A host of the inventory that has a node's id or address, and its variables for one program.
+#[derive(Clone, Deserialize)]
+struct Match {
+    /// The position of the program in the playbook's input.
+    index: usize,
+    host: String,
+    has_id: bool,
+    #[serde(flatten)]
+    declaration: Declaration,
+}
+
 impl Site for Ansible<'_> {
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
-        let nodes = services.iter().map(variables).collect();
-        play(self, NAME, verb.name(), nodes, services.len())
+        require_all(on_threads(usize::MAX, services, |service| {
+            let replaced = service
+                .replaced
+                .iter()
+                .map(|it| self.find(service.node, *it))
+                .map_ok(|(_, it)| it.unit);
+            let action = match verb {
+                Verb::Stop => DeclaredAction::Stop,
+                Verb::Start => DeclaredAction::Start(replaced.try_collect()?),
+            };
+            service.log(self.hosts.plan, verb)?;
+            self.perform(action, service).map(drop)
+        }))
     }
 
     fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
-        let plan = self.hosts.plan;
-        files::recreate(&files::tasks(plan))?;
-        let nodes = services.iter().map(|service| {
-            let mut variables = variables(service);
-            variables["response"] = json!(service.check_output(plan));
-            variables
+        let found: Vec<_> = services
+            .iter()
+            .map(|it| self.find(it.node, it.program))
+            .try_collect()?;
+        for [(one, (remote, first)), (other, (other_remote, second))] in
+            services.iter().zip(&found).array_combinations()
+        {
+            let shares_unit = !first.unit.is_empty() && first.unit == second.unit;
+            ensure!(
+                remote != other_remote
+                    || !(shares_unit || (one.node != other.node && first.config_path == second.config_path)),
+                "{} of node {} and {} of node {} share a unit or a file on {}; give each program its own unit, and use \
+                 kraft_bridge_node.id in kraft_bridge_units and kraft_bridge_config_paths",
+                one.program,
+                one.node.id,
+                other.program,
+                other.node.id,
+                remote.name
+            );
+        }
+        let mut outputs = Vec::new();
+        let results = on_threads(SESSIONS_MAX, services, |service| {
+            self.perform(DeclaredAction::Check, service)
         });
-        play(self, NAME, "check", nodes.collect(), CONCURRENCY_MAX)?;
-        services.iter().map(|it| it.read_check_output(plan)).collect()
+        require_all(
+            results
+                .into_iter()
+                .map_ok(|output| outputs.push(output))
+                .collect(),
+        )
+        .map(|()| outputs)
     }
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
-        let nodes = exchanges.iter().map(|exchange| {
-            let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
-            json!({"id": node.id, "host": node.host, "request": request, "response": response})
-        });
-        // The lookups that watch a start run beside other playbooks.
-        let is_watch = exchanges
-            .iter()
-            .any(|it| it.request.starts_with(files::watch(self.hosts.plan)));
-        let name = if is_watch { "ansible-watch" } else { NAME };
-        let played = play(self, name, "run", nodes.collect(), CONCURRENCY_MAX);
-        // A playbook continues on the other hosts after one has failed.
-        let result = |exchange: &Exchange<'_>| match &played {
-            Err(error) if exchange.read_response().is_err() => bail!(error_message(error)),
-            _ => Ok(()),
+        Ok(concurrently(exchanges, |it| {
+            self.find(it.node, Program::KafkaNew)?.0.deliver(&self.hosts, it)
+        }))
+    }
+}
+
+impl Ansible<'_> {
+    fn perform(&self, action: DeclaredAction, service: &Service<'_>) -> anyhow::Result<Option<String>> {
+        let (node, program) = (service.node, service.program);
+        let (remote, declaration) = self.find(node, program)?;
+        let release = program.release().map(|it| it.to_string()).unwrap_or_default();
+        let variables = [
+            ("HOST", node.host.to_string()),
+            ("PROGRAM", program.to_string()),
+            ("RELEASE", release),
+        ];
+        let jaas = self
+            .hosts
+            .plan
+            .existing_zookeeper_jaas()
+            .filter(|_| program == Program::KraftBridge);
+        let is_start = matches!(action, DeclaredAction::Start(_));
+        let task = Declared {
+            action,
+            declaration: declaration.into(),
+            variables: variables
+                .map(|(name, value)| (format!("KRAFT_BRIDGE_{name}"), value))
+                .into(),
+            config: Content(if is_start {
+                read(&service.config)?
+            } else {
+                Vec::new()
+            }),
+            jaas: jaas.map(|file| read(&file).map(Content)).transpose()?,
         };
-        Ok(exchanges.iter().map(result).collect())
+        let result = remote.run(task, self.hosts.supervisor.timeout);
+        result.with_context(|| format!("{program} of node {} on {}", node.id, remote.name))
     }
-}
 
-fn variables(service: &Service<'_>) -> Value {
-    let (node, program) = (service.node, service.program);
-    json!({
-        "id": node.id, "host": node.host, "program": program.to_string(), "release": program.release(),
-        "config": service.config, "replaced": service.replaced.iter().map(ToString::to_string).collect_vec(),
-    })
-}
+    /// Returns the host that lists a node's id, or else the one with its address.
+    fn find(&self, node: &Node, program: Program) -> anyhow::Result<(Remote, Declaration)> {
+        let (key, mut evaluated) = (
+            |node: &Node, program| (node.id, node.host.to_string(), program),
+            EVALUATED.lock(),
+        );
+        if !evaluated.contains_key(&key(node, program)) {
+            let manifest = &self.hosts.plan.manifest;
+            let programs = |it| {
+                manifest
+                    .programs(it)
+                    .into_iter()
+                    .map(|(own, _)| own)
+                    .chain([program])
+                    .sorted()
+                    .dedup()
+            };
+            let all = Vec::from_iter(
+                manifest
+                    .nodes
+                    .iter()
+                    .chain([node])
+                    .flat_map(|it| programs(it).map(move |own| (it, own))),
+            );
+            let matches = self
+                .evaluate(&all)
+                .context("cannot read the inventory with ansible-core 2.14 or later")?;
+            for (index, (node, program)) in all.into_iter().enumerate() {
+                evaluated.insert(
+                    key(node, program),
+                    matches.iter().filter(|it| it.index == index).cloned().collect(),
+                );
+            }
+        }
+        let best = evaluated[&key(node, program)]
+            .iter()
+            .max_set_by_key(|it| it.has_id);
+        let names = if best.is_empty() {
+            "no host".to_owned()
+        } else {
+            best.iter().map(|it| &it.host).join(" and ")
+        };
+        let only = best.into_iter().exactly_one().ok().with_context(|| {
+            format!(
+                "node {0} ({1}) matches {names} in the inventory; add {0} to kraft_bridge_node_ids of exactly one host",
+                node.id, node.host
+            )
+        })?;
+        Ok((
+            Remote {
+                name: only.host.clone(),
+                inventory: Some(self.inventory.to_owned()),
+            },
+            only.declaration.clone(),
+        ))
+    }
 
-/// Marks every string as Ansible's `!unsafe` does in YAML, so that it is never evaluated as a template.
-fn literal(value: Value) -> Value {
-    match value {
-        Value::String(text) => json!({"__ansible_unsafe": text}),
-        Value::Array(items) => items.into_iter().map(literal).collect(),
-        Value::Object(fields) => fields.into_iter().map(|(key, it)| (key, literal(it))).collect(),
-        other => other,
+    /// Runs the role. Its input has no text that Ansible could evaluate, because hosts are validated.
+    fn evaluate(&self, programs: &[(&Node, Program)]) -> anyhow::Result<Vec<Match>> {
+        let nodes = programs.iter().map(|(node, program)| {
+            json!({"id": node.id, "host": node.host, "program": program.to_string(), "release": program.release()})
+        });
+        let (directory, input) = (
+            tempfile::tempdir()?,
+            json!({"kraft_bridge_nodes": nodes.collect_vec()}).to_string(),
+        );
+        let path = |name| directory.path().join(name);
+        for (name, content) in FILES.into_iter().chain([("input.json", input.as_str())]) {
+            fs::create_dir_all(parent(&path(name))).and_then(|()| fs::write(path(name), content))?;
+        }
+        let mut command = Command::new("ansible-playbook");
+        command
+            .arg("-i")
+            .arg(self.inventory)
+            .arg(path("variables.yml"))
+            .stdin(Stdio::null());
+        let (title, log) = (
+            "ansible-playbook".to_owned(),
+            files::logs(self.hosts.plan).join("ansible.log"),
+        );
+        self.hosts.supervisor.run(Job {
+            title,
+            command,
+            log,
+            output: None,
+        })?;
+        let output = files::read_optional(&path("output.json"))?.context("it has no hosts")?;
+        Ok(serde_json::from_slice(&output)?)
     }
-}
-
-fn play(
-    site: &Ansible<'_>,
-    name: &str,
-    action: &str,
-    nodes: Vec<Value>,
-    concurrency: usize,
-) -> anyhow::Result<()> {
-    if nodes.is_empty() {
-        return Ok(());
-    }
-    let plan = site.hosts.plan;
-    let search_path = std::env::var_os("PATH").unwrap_or_default();
-    ensure!(
-        std::env::split_paths(&search_path).any(|directory| directory.join(PROGRAM).is_file()),
-        "{PROGRAM} is not in PATH; install ansible-core 2.14 or later on this host"
-    );
-    let title = format!(
-        "{PROGRAM}: {action} {}",
-        nodes.iter().map(|node| &node["id"]).join(" ")
-    );
-    let forks = nodes.len().min(concurrency).to_string();
-    let variables = json!({
-        "kraft_bridge_action": action,
-        "kraft_bridge_local_binary": std::env::current_exe()?,
-        "kraft_bridge_zookeeper_jaas": plan.existing_zookeeper_jaas(),
-        "kraft_bridge_nodes": nodes,
-    });
-    let (directory, variables) = (plan.state().join(name), literal(variables).to_string());
-    for (name, content) in FILES.iter().copied().chain([("vars.json", variables.as_str())]) {
-        let path = directory.join(name);
-        let written =
-            fs::create_dir_all(path.parent().unwrap_or(&directory)).and_then(|()| fs::write(&path, content));
-        written.map_err(FileError::at(&path, "write"))?;
-    }
-    let mut command = Command::new(PROGRAM);
-    command
-        .arg("-i")
-        .arg(site.inventory)
-        .args(["--forks", &forks])
-        .arg(directory.join(PLAYBOOK));
-    command
-        .arg("-e")
-        .arg(format!("@{}", directory.join("vars.json").display()))
-        .stdin(Stdio::null());
-    let job = Job {
-        title,
-        command,
-        log: files::logs(plan).join(format!("{name}.log")),
-        output: None,
-    };
-    site.hosts.supervisor.run(job)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{bail, ensure};
@@ -142,6 +142,18 @@ impl Hosts<'_> {
             log: files::node_log(self.plan, exchange.node),
             output: Some(exchange.response.clone()),
         })
+    }
+}
+
+impl Service<'_> {
+    /// Returns the file that receives the output of its check.
+    fn check_output(&self, plan: &Plan) -> PathBuf {
+        files::tasks(plan).join(format!("checked-{}-{}", self.node.id, self.program))
+    }
+
+    fn read_check_output(&self, plan: &Plan) -> anyhow::Result<Option<String>> {
+        let bytes = files::read_optional(&self.check_output(plan))?;
+        Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 }
 

@@ -164,14 +164,4 @@ impl Service<'_> {
         let line = format!("--- {} {} {}\n", rfc3339(wall()), verb.name(), self.program);
         files::append(&files::node_log(plan, self.node), &line)
     }
-
-    /// Returns the file that receives the output of its check.
-    fn check_output(&self, plan: &Plan) -> PathBuf {
-        files::tasks(plan).join(format!("checked-{}-{}", self.node.id, self.program))
-    }
-
-    fn read_check_output(&self, plan: &Plan) -> anyhow::Result<Option<String>> {
-        let bytes = files::read_optional(&self.check_output(plan))?;
-        Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
-    }
 }

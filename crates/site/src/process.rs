@@ -27,7 +27,7 @@ use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use crate::{PerNode, files};
 
 /// The largest number of nodes on which tasks or checks run at once.
-pub(crate) const CONCURRENCY_MAX: usize = 32;
+const CONCURRENCY_MAX: usize = 32;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time that a command has to exit after each signal.
 const SIGNAL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::model::{Account, Broker, Content, Definition, UNITS};
 
 /// The path of the ledger on each host.
-pub const LEDGER: &str = "/var/lib/kraft-bridge/changes.json";
+pub(super) const LEDGER: &str = "/var/lib/kraft-bridge/changes.json";
 
 /// A file to write.
 pub(super) struct File {
@@ -90,8 +90,7 @@ impl File {
     /// Creates a changed version of the file `source`.
     pub(super) fn edit_of(source: &Path, path: PathBuf, text: String) -> Result<File, FileError> {
         let file = fs::metadata(source).map_err(FileError::at(source, "stat"))?;
-        let (uid, gid, mode) = (file.uid(), file.gid(), file.mode() & 0o777);
-        Ok(File::new(path, text, Kind::Edit(Access { uid, gid, mode })))
+        Ok(File::new(path, text, Kind::Edit(file.into())))
     }
 }
 
@@ -102,8 +101,7 @@ impl Ledger {
 
     /// Reads the ledger, and excludes the tasks of the host's other nodes until it is dropped.
     pub(super) fn lock() -> anyhow::Result<Ledger> {
-        let lock = fs::File::open(UNITS).and_then(|file| file.lock().map(|()| file));
-        let _lock = Some(lock.map_err(FileError::at(UNITS.as_ref(), "lock"))?);
+        let _lock = Some(lock()?);
         Ok(Ledger {
             _lock,
             ..Ledger::read()?
@@ -289,6 +287,15 @@ impl Ledger {
             0o600,
         )?)
     }
+}
+
+/// Excludes the tasks of the host's other nodes. A lock file would be a change of its own.
+pub(super) fn lock() -> Result<fs::File, FileError> {
+    // Other users cannot open root's home, so they cannot hold the lock.
+    let directory = fs::File::open("/root").or_else(|_| fs::File::open("/etc"));
+    directory
+        .and_then(|file| file.lock().map(|()| file))
+        .map_err(FileError::at("/root".as_ref(), "lock"))
 }
 
 fn read(path: &Path) -> Result<Option<Content>, FileError> {

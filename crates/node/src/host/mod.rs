@@ -10,6 +10,7 @@
 pub mod archive;
 mod check;
 mod class_path;
+mod declared;
 mod dependencies;
 pub mod environment;
 mod install;
@@ -27,15 +28,15 @@ use std::collections::BTreeSet;
 use std::io::BufRead;
 use std::path::PathBuf;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use kraft_bridge_terminal::error_message;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::check::{Check, Readiness};
+pub use self::declared::{Declaration, Declared, DeclaredAction};
 pub use self::install::Install;
-pub use self::ledger::LEDGER;
 pub use self::model::{Account, Broker, Content, Controller, Definition, Role, Software, Unit};
 pub use self::service::{Finish, Start, Stop};
 pub use self::survey::{Locate, Survey, Surveyed, SurveyedBroker};
@@ -75,18 +76,15 @@ tasks! {
     Stop() -> ();
     Start() -> ();
     Finish() -> BTreeSet<PathBuf>;
+    Declared() -> Option<String>;
 }
 
 /// Runs the task in `input`, and returns its output or the reason why it failed.
 ///
 /// # Errors
 ///
-/// Fails if the request is invalid, or the process is not root's.
+/// Fails if the request is invalid.
 pub fn run(mut input: impl BufRead) -> anyhow::Result<Result<Value, String>> {
-    ensure!(
-        rustix::process::geteuid().is_root(),
-        "a task for systemd must run as root"
-    );
     // Kafka's user must be able to read what is installed, whatever the umask of the login.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
     let mut line = String::new();

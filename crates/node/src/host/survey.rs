@@ -80,6 +80,10 @@ impl Survey {
             Path::new("/run/systemd/system").is_dir(),
             "the host does not run systemd; use --broker-config and hooks instead (docs/executors.md)"
         );
+        ensure!(
+            rustix::process::geteuid().is_root(),
+            "the task does not run as root; set ansible_become to true"
+        );
         let processes = Process::list()?;
         let mut host = Surveyed {
             has_zookeeper: processes.iter().any(Process::is_zookeeper),

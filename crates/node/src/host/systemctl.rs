@@ -46,7 +46,7 @@ impl Properties {
         self.all(name).next().unwrap_or_default()
     }
 
-    fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
+    pub(super) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
         self.0
             .lines()
             .filter_map(move |line| line.strip_prefix(name)?.strip_prefix('='))

@@ -2,7 +2,7 @@
 # Override these variables in the inventory. If nodes share a host, use `kraft_bridge_node.id` in the units, the
 # paths and the commands.
 
-# The user that runs Kafka. It owns the files that the role creates.
+# The user that runs Kafka. It owns the new files.
 kraft_bridge_user: kafka
 
 # The systemd unit of each program. Only the programs that the plan uses are required.
@@ -37,9 +37,6 @@ kraft_bridge_stop_command: ""
 # A shell command that succeeds only if $KRAFT_BRIDGE_PROGRAM can start. It must change nothing.
 kraft_bridge_check_command: ""
 
-# Where kraft-bridge is installed, and whether the role copies the control host's binary there. Only root may write it.
+# The program of a kraft-bridge controller, and whether this build is copied there before such a controller starts.
 kraft_bridge_binary: /usr/local/bin/kraft-bridge
 kraft_bridge_install_binary: true
-
-# Saves several SSH round trips per task, and keeps requests, which contain secrets, off the host's disk.
-ansible_pipelining: true

@@ -1,19 +1,43 @@
 ---
-# The cluster can be down while an action runs, so each action has as few tasks as possible.
-- name: Include the tasks of the action
-  ansible.builtin.include_tasks: "{{ kraft_bridge_action }}.yml"
-  # These are evaluated for the `kraft_bridge_node` of each loop.
+- name: Evaluate the variables for each program on this host
+  ansible.builtin.set_fact:
+    kraft_bridge_matches: "{{ kraft_bridge_matches | default([]) + [kraft_bridge_match] }}"
   vars:
-    kraft_bridge_label: node {{ kraft_bridge_node.id }} {{ kraft_bridge_node.program | default('task') }}
-    kraft_bridge_unit: "{{ kraft_bridge_units[kraft_bridge_node.program] }}"
-    kraft_bridge_config_path: "{{ kraft_bridge_config_paths[kraft_bridge_node.program] }}"
-    kraft_bridge_needs_jaas: "{{ kraft_bridge_node.program == 'kraft-bridge' and kraft_bridge_zookeeper_jaas is truthy }}"
-    kraft_bridge_environment:
-      KRAFT_BRIDGE_CONFIG: "{{ kraft_bridge_config_path }}"
-      KRAFT_BRIDGE_PROGRAM: "{{ kraft_bridge_node.program }}"
-      KRAFT_BRIDGE_RELEASE: "{{ kraft_bridge_node.release | default('', true) }}"
-      KRAFT_BRIDGE_HOST: "{{ kraft_bridge_node.host }}"
-    kraft_bridge_jaas_environment: >-
-      {{ {'KRAFT_BRIDGE_ZOOKEEPER_JAAS': kraft_bridge_zookeeper_jaas_path} if kraft_bridge_needs_jaas else {} }}
-    # The `file` lookup requires UTF-8, but Kafka reads ISO 8859-1. The path is encoded, because a lookup evaluates templates.
-    kraft_bridge_read_command: base64 -w0 <"$(echo %s | base64 -d)"
+    # An INI inventory can give the ids as a list, a number or a string.
+    kraft_bridge_has_id: "{{ kraft_bridge_node.id | string in kraft_bridge_node_ids | default([]) | string | regex_findall('[0-9]+') }}"
+    kraft_bridge_match: >-
+      {{ {
+      'index': kraft_bridge_index,
+      'host': inventory_hostname,
+      'has_id': kraft_bridge_has_id | bool,
+      'user': kraft_bridge_user | string,
+      'unit': '' if kraft_bridge_start_command else kraft_bridge_units[kraft_bridge_node.program] | default(''),
+      'config_path': kraft_bridge_config_paths[kraft_bridge_node.program] | default(''),
+      'jaas_path': kraft_bridge_zookeeper_jaas_path,
+      'checks_unit_paths': kraft_bridge_check_unit_paths | bool,
+      'start_command': kraft_bridge_start_command | default('', true) | string,
+      'stop_command': kraft_bridge_stop_command | default('', true) | string,
+      'check_command': kraft_bridge_check_command | default('', true) | string,
+      'release_check_command': kraft_bridge_release_check_command | default('', true) | string,
+      'binary': kraft_bridge_binary if kraft_bridge_node.program == 'kraft-bridge' and kraft_bridge_install_binary | bool else none,
+      } }}
+  when: kraft_bridge_has_id | bool or kraft_bridge_node.host in [inventory_hostname, ansible_host | default('')]
+  loop: "{{ kraft_bridge_nodes }}"
+  loop_control:
+    loop_var: kraft_bridge_node
+    index_var: kraft_bridge_index
+    label: node {{ kraft_bridge_node.id }} {{ kraft_bridge_node.program }}
+
+- name: Store them on the control host
+  ansible.builtin.copy:
+    content: "{{ ansible_play_hosts | map('extract', hostvars, 'kraft_bridge_matches') | select('defined') | flatten | to_json }}"
+    dest: "{{ playbook_dir }}/output.json"
+    mode: "0600"
+  when: inventory_hostname == ansible_play_hosts | first
+  delegate_to: localhost
+  diff: false
+  # Unlike the keywords, these variables take precedence over the inventory.
+  vars:
+    ansible_become: false
+    ansible_connection: local
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
