@@ -48,6 +48,11 @@ pub fn create_for(path: &Path, password: &str, key_password: &str, names: &str) 
 ///
 /// See [`create`].
 pub fn create_truststore(path: &Path, keystore: &Path, password: &str) -> anyhow::Result<()> {
+    add_trusted(path, "broker", keystore, password)
+}
+
+/// Adds the certificate of `keystore` to a truststore, which is created if it is missing.
+pub(crate) fn add_trusted(path: &Path, alias: &str, keystore: &Path, password: &str) -> anyhow::Result<()> {
     let certificate = path.with_extension("pem");
     let certificate = certificate.display();
     keytool(
@@ -58,7 +63,7 @@ pub fn create_truststore(path: &Path, keystore: &Path, password: &str) -> anyhow
     keytool(
         path,
         password,
-        &format!("-importcert -noprompt -alias broker -file {certificate}"),
+        &format!("-importcert -noprompt -alias {alias} -file {certificate}"),
     )
 }
 

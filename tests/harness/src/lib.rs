@@ -9,6 +9,7 @@
 //! collects the output of Kafka's tools. [`Kdc`] is a Kerberos realm, and [`IdentityProvider`] issues
 //! OAuth tokens. [`HookedCluster`] is a secured cluster that `kraft-bridge apply --hook` can migrate.
 //! [`libraries`] runs clients in Go, Python and Java, and [`agents`] exposes a broker's metrics.
+//! [`systemd`] runs a cluster on separate hosts with systemd, sshd and sudo.
 //!
 //! A test that needs another shape of cluster configures it with [`QuorumConfig`] and runs it with [`Nodes`].
 
@@ -45,6 +46,7 @@ pub mod security;
 pub mod simulated;
 mod snapshot;
 pub mod stopped;
+pub mod systemd;
 pub mod tools;
 pub mod versions;
 pub mod znodes;

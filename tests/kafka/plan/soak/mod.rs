@@ -1,6 +1,5 @@
 //! The slow tests of whole migrations: `./test soak plan`.
 
-mod ansible;
 mod busy;
 mod changes;
 mod containers;
@@ -21,4 +20,5 @@ mod restarts;
 mod secrets;
 mod settings;
 mod starts;
+mod systemd;
 mod transactions;

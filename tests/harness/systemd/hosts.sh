@@ -3,39 +3,19 @@
 #
 # Boots one host for each NAME, and removes all of them when stdin is closed, so also when the test is killed.
 #
-# A host has its own network, process and mount namespaces, and runs systemd and sshd. Its root directory is DIR/NAME.
-# Of this machine it sees only /usr and the directories in $SHARED (separated by colons), all read-only.
+# A host has its own network, process and mount namespaces, and runs systemd, journald and sshd. Its root directory is
+# DIR/NAME. Of this machine it sees only /usr, through an overlay, and the read-only directories in $SHARED, which is a
+# list of SOURCE[=TARGET] separated by colons. `systemctl start reboot.target` reboots a host.
 #
 # Prints the first three bytes of the network's addresses. This machine is .1, and the hosts follow from .2.
 set -euo pipefail
 PATH=$PATH:/usr/sbin
+# shellcheck source=tests/harness/systemd/base-system.sh
+source "$(dirname "$0")/base-system.sh"
 
 fail() {
   echo "error: $*" >&2
   exit 1
-}
-
-# Writes the files of the host in the current directory.
-install_host() {
-  mkdir -p dev etc/{kafka,ssh,systemd/system/service.d} local/bin proc root run sys tmp usr var/{lib,log,tmp}
-  chmod 1777 tmp var/tmp
-  find /bin /lib* /sbin -maxdepth 0 -type l -exec cp -a {} . \;
-  cp -a /etc/{alternatives,java-*,ld.so.cache,python3*} etc
-  printf '%s\n' 'root:*:0:0::/root:/bin/sh' 'sshd:*:100:100::/run/sshd:/bin/false' 'kafka:*:900:900::/:/bin/false' >etc/passwd
-  printf '%s\n' root:x:0: sshd:x:100: kafka:x:900: >etc/group
-  printf '%s\n' '127.0.0.1 localhost' "$address $name" >etc/hosts
-  install -d -o 900 -g 900 var/lib/kafka
-
-  ssh-keygen -q -t ed25519 -N '' -f etc/ssh/ssh_host_ed25519_key
-  echo "$address $(cat etc/ssh/ssh_host_ed25519_key.pub)" >>../known_hosts
-  cp ../id.pub etc/ssh/authorized_keys
-  printf '%s\n' 'AuthorizedKeysFile /etc/ssh/authorized_keys' 'Subsystem sftp internal-sftp' >etc/ssh/sshd_config
-
-  local units=etc/systemd/system
-  for target in sysinit basic network-online; do echo '[Unit]' >$units/$target.target; done
-  printf '%s\n' '[Unit]' Wants=sshd.service >$units/multi-user.target
-  printf '%s\n' '[Service]' RuntimeDirectory=sshd 'ExecStart=/usr/sbin/sshd -D -e' >$units/sshd.service
-  printf '%s\n' '[Service]' 'StandardOutput=append:/var/log/%N.log' >$units/service.d/log.conf
 }
 
 # Runs as process 1 of the host in the current directory.
@@ -43,31 +23,41 @@ boot() {
   set -eu
   hostname "$1"
   mount --bind . . && cd "$PWD"
-  IFS=: read -ra shared <<<"/usr${SHARED:+:$SHARED}"
-  for directory in "${shared[@]}"; do mkdir -p ".$directory" && mount --bind -o ro "$directory" ".$directory"; done
-  mount --bind local usr/local
+  mount -t overlay -o lowerdir=/usr,upperdir=.usr/upper,workdir=.usr/work none usr
+  # These hide this machine's own programs, units and JDKs.
+  mount --bind .usr/local usr/local
+  mount --bind .usr/units usr/lib/systemd/system
+  mkdir -p usr/lib/jvm && mount --bind .usr/jvm usr/lib/jvm
+  IFS=: read -ra shared <<<"$SHARED"
+  for entry in "${shared[@]}"; do mkdir -p ".${entry#*=}" && mount --bind -o ro "${entry%=*}" ".${entry#*=}"; done
+  find tmp -mindepth 1 -delete
   mount -t tmpfs -o mode=755 none run
   mount -t tmpfs -o mode=755 none dev
-  cp -a /dev/{null,zero,random,urandom,tty,ptmx,fd} dev
+  cp -a /dev/{null,zero,random,urandom,tty,ptmx,fd,stdin,stdout,stderr} dev
   mkdir dev/pts && mount -t devpts none dev/pts
   # systemd must not change the settings of this machine's kernel.
   mount -t proc none proc && mount --bind -o ro proc/sys proc/sys
+  cat /proc/sys/kernel/random/uuid >run/boot_id && mount --bind run/boot_id proc/sys/kernel/random/boot_id
   mount -t sysfs -o ro none sys && mount -t cgroup2 none sys/fs/cgroup
   pivot_root . . && umount --lazy .
-  # None of the distribution's units and generators run.
-  exec env -i container=other SYSTEMD_UNIT_PATH=/etc/systemd/system SYSTEMD_GENERATOR_PATH=/none \
-    /lib/systemd/systemd --unit=multi-user.target
+  exec env -i container=other SYSTEMD_GENERATOR_PATH=/none /lib/systemd/systemd --unit=multi-user.target
 }
+
+# Runs the host in the current directory until its systemd exits.
+run_host() (
+  mkdir "$cgroup/$name" && echo $BASHPID >"$cgroup/$name/cgroup.procs" &&
+    exec nsenter --net="/run/netns/$bridge-$name" unshare --cgroup --ipc --mount --pid --uts --kill-child \
+      bash -c "$(declare -f boot); boot $name"
+)
 
 start_host() {
   ip netns add "$bridge-$name"
   ip link add "$bridge-$number" master "$bridge" up type veth peer name eth0 netns "$bridge-$name"
   printf '%s\n' "address add $address/24 dev eth0" 'link set eth0 up' 'link set lo up' | ip -n "$bridge-$name" -batch -
-  mkdir -p "$cgroup/$name"
+  mkdir -p "$cgroup/supervisors"
   (
-    echo $BASHPID >"$cgroup/$name/cgroup.procs"
-    exec nsenter --net="/run/netns/$bridge-$name" unshare --cgroup --ipc --mount --pid --uts --kill-child \
-      bash -c "$(declare -f boot); boot $name"
+    echo $BASHPID >"$cgroup/supervisors/cgroup.procs"
+    while run_host; do find "$cgroup/$name" -type d -delete; done
   ) </dev/null >var/log/boot.log 2>&1 &
   disown
 }
@@ -86,7 +76,7 @@ remove_hosts() {
 }
 
 [ "$(id -u)" = 0 ] || fail "creating namespaces requires root"
-for tool in ip:iproute2 sshd:openssh-server systemctl:systemd; do
+for tool in ip:iproute2 sshd:openssh-server sudo:sudo systemctl:systemd; do
   command -v "${tool%:*}" >/dev/null || fail "${tool%:*} is not installed; run \`apt-get install ${tool#*:}\`"
 done
 cgroups=$(findmnt --types cgroup2 --first-only --noheadings --output TARGET) || fail "cgroup2 is not mounted"
@@ -100,9 +90,15 @@ bridge=kraftbr$index network=198.18.$index cgroup=$cgroups/kraftbr$index
 trap remove_hosts EXIT
 ip address add "$network.1/24" dev "$bridge"
 
+jdk=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.home = //p')
+java_home=/usr/lib/jvm/${jdk##*/}
+export SHARED=$jdk=$java_home${SHARED:+:$SHARED}
+
 umask 022
 cd "$1"
 ssh-keygen -q -t ed25519 -N '' -f id
+number=1
+for name in "${@:2}"; do echo "$network.$((++number)) $name"; done >addresses
 number=1
 for name in "${@:2}"; do
   address=$network.$((++number))

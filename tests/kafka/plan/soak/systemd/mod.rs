@@ -1,0 +1,22 @@
+//! `plan --ssh` and `plan --ansible` on hosts that have only the old Kafka, through real sshd, sudo and systemd. The
+//! suite must run as root.
+
+mod cluster;
+mod declared;
+mod early_errors;
+mod files;
+mod offline;
+mod online;
+mod process;
+mod rollback;
+
+/// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
+const APPLY: &str = "apply plan --interval 0s --watch 1s --timeout 4m";
+const ROLLBACK: &str = "rollback plan --apply --timeout 4m";
+
+const CONTROLLER_UNIT: &str = "kafka-controller";
+
+#[track_caller]
+fn assert_contains(text: &str, expected: &str) {
+    assert!(text.contains(expected), "expected {expected:?} in:\n{text}");
+}
