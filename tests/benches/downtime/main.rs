@@ -1,128 +1,131 @@
-//! Measures the downtime of an offline migration with `apply`, relative to a plain restart.
-//!
-//! Downtime is the longest gap between two acknowledgements for a producer that writes 100 records per second
-//! with `acks=all` to three secured brokers, and retries within 200 ms. The baseline is the least that any offline
-//! migration takes: it stops the same brokers together, and then starts all controllers and brokers at once on an
-//! already migrated copy of their directories.
+//! Measures the time without a serving broker in an offline `apply --yes`, relative to a plain stop and start of the
+//! same brokers by the same means. It needs root, and the packages of `./test soak`.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-use std::fs;
+mod containers;
+mod hosts;
+
+use std::fs::{self, File};
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::ensure;
-use clap::Parser;
-use kraft_bridge_harness::tools::WITNESS;
-use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedCluster, HookedOptions, Tool, Tools};
+use anyhow::{Context, ensure};
+use clap::{Parser, ValueEnum};
+use itertools::Itertools;
+use kraft_bridge_harness::wait_for;
 
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
-const BROKERS: usize = 3;
-const APPLY: &str = "apply plan --hook ./hook";
+const PROBE: &str = include_str!("probe.sh");
+/// The baseline is the median of this many restarts.
+const RESTARTS: usize = 3;
 
 /// Measure the downtime of an offline migration
 #[derive(Parser)]
 struct Options {
-    /// Runs, each on a new cluster
-    #[arg(long, default_value = "3")]
+    /// Executors to measure
+    #[arg(default_values = ["ssh", "ansible", "compose", "kubernetes"])]
+    executors: Vec<Executor>,
+    /// Runs per executor, each on a new cluster
+    #[arg(long, default_value = "1")]
     runs: NonZeroUsize,
-    /// Controllers per cluster
-    #[arg(long, default_value = "3")]
-    controllers: NonZeroUsize,
     /// Passed by `cargo bench`
     #[arg(long = "bench", hide = true)]
     _bench: bool,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
+enum Executor {
+    Ssh,
+    Ansible,
+    Compose,
+    Kubernetes,
+}
+
+/// A running cluster in ZooKeeper mode.
+trait Cluster {
+    /// Returns the arguments of `plan` that name the cluster.
+    fn target(&self) -> anyhow::Result<String>;
+    fn kraft_bridge(&self, arguments: &str) -> Command;
+    /// Returns a command that runs `bash` in the brokers' network, and the brokers' addresses.
+    fn client(&self) -> (Command, Vec<String>);
+    /// Stops all brokers, and then starts them.
+    fn restart(&self) -> anyhow::Result<()>;
+}
+
 fn main() -> anyhow::Result<()> {
     let options = Options::parse();
-    let controllers: Vec<i32> = (3000..).take(options.controllers.get()).collect();
-
-    println!("| run | baseline | `apply` | ratio |\n|---|---|---|---|");
-    let mut ratios = Vec::new();
-    for run in 1..=options.runs.get() {
+    println!("| executor | plain restart | `apply` | ratio |\n|---|--:|--:|--:|");
+    for (&executor, _) in options.executors.iter().cartesian_product(0..options.runs.get()) {
         // Use a real disk: /tmp may be a tmpfs.
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
-        let options = HookedOptions::new(KAFKA_3_9, BROKERS);
-        let cluster = HookedCluster::start(dir.path(), Path::new(KRAFT_BRIDGE), options)?;
-        kraft_bridge(&cluster, &cluster.plan_arguments("offline", &controllers)?, 0)?;
-        create_migrated_copy(&cluster, &controllers)?;
-        let baseline = measure_baseline(&cluster, &controllers)?;
-        let apply = measure(&cluster, || kraft_bridge(&cluster, &format!("{APPLY} --yes"), 0))?;
-        let ratio = apply.div_duration_f64(baseline);
-        println!("| {run} | {baseline:.1?} | {apply:.1?} | {ratio:.2} |");
-        ratios.push(ratio);
+        let cluster: Box<dyn Cluster> = match executor {
+            Executor::Ssh | Executor::Ansible => Box::new(hosts::Hosts::start(dir.path(), executor)?),
+            _ => Box::new(containers::Scenario::start(dir.path(), executor)?),
+        };
+        let measure = |outage: &dyn Fn() -> anyhow::Result<()>| longest_gap(&*cluster, dir.path(), outage);
+        let restarts: Vec<_> = (0..RESTARTS)
+            .map(|_| measure(&|| cluster.restart()))
+            .try_collect()?;
+        let baseline = restarts
+            .into_iter()
+            .sorted()
+            .nth(RESTARTS / 2)
+            .context("there was no restart")?;
+        run(&mut cluster.kraft_bridge(&format!(
+            "plan {} --method offline --output plan",
+            cluster.target()?
+        )))?;
+        let apply = measure(&|| run(&mut cluster.kraft_bridge("apply plan --yes --watch 1s")))?;
+        println!(
+            "| {executor:?} | {baseline:.1?} | {apply:.1?} | {:.2} |",
+            apply.div_duration_f64(baseline)
+        );
     }
-    ratios.sort_by(f64::total_cmp);
-    println!("\nmedian ratio: {:.2}", ratios[ratios.len() / 2]);
     Ok(())
 }
 
-/// Migrates up to the confirmation, copies all nodes' directories to `migrated`, and rolls back.
-fn create_migrated_copy(cluster: &HookedCluster, controllers: &[i32]) -> anyhow::Result<()> {
-    kraft_bridge(cluster, APPLY, 1)?;
-    cluster.hook.stop(controllers)?;
-    let mut copy = Command::new("cp");
-    copy.args(["-a", "data", "migrated"]).current_dir(&cluster.dir);
-    ensure!(copy.status()?.success(), "cannot copy the directories");
-    kraft_bridge(cluster, "rollback plan --apply", 0)?;
-
-    // The rollback raised the leader epochs above the copy's. A producer ignores the metadata of an older epoch,
-    // unless the topic id differs.
-    let clients = &cluster.clients;
-    let tools = Tools::new(WITNESS)?;
-    tools.run(&[clients.admin(Tool::Topics, "--delete --topic events")])?;
-    let create = [clients.witness("admin", &format!("create events 3 {BROKERS}"))];
-    // The deletion completes in the background.
-    let is_created = || tools.run(&create).map(drop).map_err(|error| format!("{error:#}"));
-    kraft_bridge_harness::wait_for(Duration::from_secs(60), is_created)
+/// Returns the longest time in which no broker responded. All of them respond before and after `outage`.
+fn longest_gap(
+    cluster: &dyn Cluster,
+    dir: &Path,
+    outage: &dyn Fn() -> anyhow::Result<()>,
+) -> anyhow::Result<Duration> {
+    let ((mut bash, brokers), log) = (cluster.client(), dir.join("responses"));
+    bash.args(["-c", PROBE, "probe"]).args(&brokers);
+    let mut probe = bash.stdin(Stdio::piped()).stdout(File::create(&log)?).spawn()?;
+    let wait_for_all = || {
+        let start = fs::read(&log)?.len();
+        wait_for(Duration::from_mins(5), || {
+            let text = fs::read_to_string(&log).map_err(|error| error.to_string())?;
+            let silent = brokers
+                .iter()
+                .find(|broker| text[start..].matches(*broker).count() < 20);
+            silent.map_or(Ok(()), |broker| Err(format!("{broker} does not respond")))
+        })
+    };
+    let result = wait_for_all()
+        .and_then(|()| outage())
+        .and_then(|()| wait_for_all());
+    probe.wait()?;
+    let text = result.and_then(|()| Ok(fs::read_to_string(&log)?))?;
+    let times = text
+        .lines()
+        .filter_map(|line| line.split_once(' ')?.1.parse().ok())
+        .map(Duration::from_secs_f64);
+    times
+        .sorted()
+        .tuple_windows()
+        .map(|(earlier, later)| later - earlier)
+        .max()
+        .context("the probe printed no time")
 }
 
-/// Measures a restart on the migrated copy, and then restores the old cluster.
-fn measure_baseline(cluster: &HookedCluster, controllers: &[i32]) -> anyhow::Result<Duration> {
-    let (hook, brokers) = (&cluster.hook, cluster.broker_ids());
-    let nodes = [controllers, &brokers].concat();
-    let rename = |from: &str, to: &str| fs::rename(cluster.dir.join(from), cluster.dir.join(to));
-    let downtime = measure(cluster, || {
-        hook.stop(&brokers)?;
-        rename("data", "old")?;
-        rename("migrated", "data")?;
-        for &id in &nodes {
-            let config = cluster.dir.join(format!("plan/nodes/{id}/server.properties"));
-            hook.start(id, "kafka-new", &config)?;
-        }
-        Ok(())
-    })?;
-    hook.stop(&brokers)?;
-    hook.stop(controllers)?;
-    rename("data", "migrated")?;
-    rename("old", "data")?;
-    cluster.start_brokers()?;
-    Ok(downtime)
-}
-
-/// Returns the longest gap in acknowledgements, from before `outage` until all replicas are in sync again.
-fn measure(cluster: &HookedCluster, outage: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<Duration> {
-    cluster.clients.wait_until_in_sync()?;
-    let mut load = cluster.clients.start_plain_load()?;
-    outage()?;
-    load.wait_for_acknowledgement()?;
-    cluster.clients.wait_until_in_sync()?;
-    load.wait_for_acknowledgement()?;
-    load.longest_pause()
-}
-
-/// Runs kraft-bridge, which must exit with `status`.
-fn kraft_bridge(cluster: &HookedCluster, arguments: &str, status: i32) -> anyhow::Result<()> {
-    let output = cluster.command(arguments).stdin(Stdio::null()).output()?;
-    ensure!(
-        output.status.code() == Some(status),
-        "kraft-bridge {arguments} exited with {}:\n{}",
-        output.status,
-        String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
-    );
+/// Runs a command, with its output on stderr.
+fn run(command: &mut Command) -> anyhow::Result<()> {
+    let status = command.stdin(Stdio::null()).stdout(std::io::stderr()).status()?;
+    ensure!(status.success(), "{command:?} exited with {status}");
     Ok(())
 }
