@@ -12,7 +12,9 @@ trap 'rm -rf "$KRAFT_BRIDGE_WORK"' EXIT
   printf '#!/bin/sh\nout=$(tail -n +3 "$0" | %s) || exit; echo; printf "%%s\\n" "$out" | base64 -w0; exit\n' "$*"
   cat
 } >"$KRAFT_BRIDGE_WORK/script"
-ansible-playbook -i "$KRAFT_BRIDGE_INVENTORY" "$KRAFT_BRIDGE_DIRECTORY/run.yml" </dev/null >"$KRAFT_BRIDGE_WORK/log" 2>&1 || true
+# The files that it writes show its result.
+ansible-playbook -i "$KRAFT_BRIDGE_INVENTORY" --limit "${KRAFT_BRIDGE_HOST:?}" "$KRAFT_BRIDGE_DIRECTORY/run.yml" \
+  </dev/null >"$KRAFT_BRIDGE_WORK/log" 2>&1 || true
 if [ -s "$KRAFT_BRIDGE_WORK/output" ]; then
   base64 -d "$KRAFT_BRIDGE_WORK/output"
 else

@@ -2,7 +2,7 @@
 # Carries one command of run.sh. It leaves an SSH connection open, which kraft-bridge uses for the later commands if
 # sudo needs no password there.
 - name: Run a command of kraft-bridge
-  hosts: "{{ lookup('ansible.builtin.env', 'KRAFT_BRIDGE_HOST') }}"
+  hosts: all
   gather_facts: false
   vars:
     kraft_bridge_work: "{{ lookup('ansible.builtin.env', 'KRAFT_BRIDGE_WORK') }}"

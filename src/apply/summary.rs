@@ -143,9 +143,13 @@ impl<'a> Summary<'a> {
         );
         let services =
             "disable the services of the controllers, and those that start the brokers in KRaft mode";
+        let hosts = self.deliverables.as_ref().and_then(|it| it.hosts.as_ref());
+        let units =
+            "if your configuration management has the units of the migration, take them from the hosts again";
         let next = [management, services.to_owned()].into_iter();
         Diagnostic::ok(format!("the cluster runs Kafka {release} in ZooKeeper mode"))
             .lines("next", next.filter(|_| self.deliverables.is_none()))
+            .lines("next", hosts.map(|_| units))
             .line("kept", aside)
             .line(
                 "kept",
@@ -231,6 +235,10 @@ impl<'a> Summary<'a> {
         let Some(files) = &self.deliverables else {
             return diagnostic;
         };
+        let hosts = files.hosts.iter().filter(|_| files.findings.is_empty());
+        let restored = "the units and files are as before the migration";
+        let changed = "put the paths above into your configuration management, which could otherwise undo them. \
+                       Keep the old release for as long as they refer to it";
         let edit = "to change a setting, edit server.properties or environment.sh there and restart the service; \
                     these files replace its `environment` and `env_file`";
         diagnostic
@@ -245,8 +253,10 @@ impl<'a> Summary<'a> {
             .lines("settings", files.settings.iter().map(|path| quoted(path)))
             .lines("note", (!files.settings.is_empty()).then_some(edit))
             .lines("originals", files.originals.iter().map(|path| quoted(path)))
-.lines("hosts", files.hosts.iter().filter(|_| files.findings.is_empty()).map(|changes| if changes.is_empty() {
- "the units and files are as before the migration" } else { "put the paths above into your configuration management, which could otherwise undo them" }))
+            .lines(
+                "hosts",
+                hosts.map(|it| if it.is_empty() { restored } else { changed }),
+            )
     }
 
     fn paused(&self) -> Diagnostic {

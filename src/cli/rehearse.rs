@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use clap::Args;
 use kraft_bridge_config::View;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_rehearsal::{Installation, rehearse};
 use kraft_bridge_site::containers;
 use kraft_bridge_site::containers::Deployment;
@@ -36,6 +37,9 @@ pub(crate) struct Rehearse {
     /// archive of that release, or is for containers, which are rehearsed in a temporary container of the target image.
     #[arg(long, value_name = "DIR")]
     kafka_home: Option<PathBuf>,
+    /// Run the plugins that `plan` has copied from the brokers' hosts on this host, as your user.
+    #[arg(long)]
+    trust_plugins: bool,
     /// Skip the checks of the plan, which the calling kraft-bridge has run on the original.
     #[arg(long, hide = true)]
     checked: bool,
@@ -46,6 +50,16 @@ impl Rehearse {
         let plan = self.plan.load()?;
         let unpacked;
         let fleet = Fleet::load(&plan)?;
+        let plugins = fleet
+            .iter()
+            .flat_map(|it| it.brokers().take(1))
+            .flat_map(|(_, it)| &it.plugins);
+        let plugins = short_list(plugins.map(|path| path.display()));
+        ensure!(
+            plugins.is_empty() || self.trust_plugins,
+            "the rehearsal would run copies of the brokers' plugins on this host: {plugins}; add \
+             --trust-plugins if you trust every user who can write them"
+        );
         let home = match (&self.kafka_home, Deployment::load(&plan)?) {
             (Some(home), None) => home,
             (None, Some(deployment)) => return rehearse_in_container(&plan, &deployment, out),

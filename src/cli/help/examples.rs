@@ -15,7 +15,9 @@ pub(super) type Example = (&'static str, &'static str);
 #[rustfmt::skip]
 pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
     ("plan", &[
-        ("Plan an online migration of two brokers",
+        ("Plan an online migration of hosts with systemd",
+         "--ssh broker-1 --kafka-archive kafka_2.13-4.4.0.tgz --method online --output plan"),
+        ("Plan an online migration of two brokers from their files",
          "--broker-config b1.properties b2.properties --controller 3000@c1:9093 3001@c2:9093 3002@c3:9093 \
           --method online --output plan"),
         ("Plan an offline migration of one container, which also becomes the controller",
@@ -34,10 +36,13 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
         ("Check the controllers of an online migration before restarting brokers",
          "--from server.properties --target kafka://c1:9093,c2:9093"),
     ]),
-    ("rehearse", &[("Boot the new cluster on this host", "plan --kafka-home /opt/kafka-4.4")]),
+    ("rehearse", &[
+        ("Boot the new cluster on this host", "plan"),
+        ("Rehearse a plan from --broker-config", "plan --kafka-home /opt/kafka-4.4"),
+    ]),
     ("apply", &[
-        ("Migrate a Compose project or a StatefulSet", "plan"),
-        ("Migrate with Ansible", "plan --ansible inventory.ini"),
+        ("Migrate hosts with systemd, a Compose project or a StatefulSet", "plan"),
+        ("Migrate with your own units, which an inventory declares", "plan --ansible inventory.ini"),
         ("Migrate with your own scripts, without the question",
          "plan --hook ./service.sh --node-hook ./ssh.sh --yes"),
     ]),

@@ -79,7 +79,13 @@ fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path)
     discovery.add_named()?;
     let (files, jaas) = read_brokers(request, &discovery.fleet, staged)?;
     // A plan that adopts a migration finds the controllers in the files.
-    if !files.iter().any(BrokerFile::uses_controllers) {
+    if files.iter().any(BrokerFile::uses_controllers) {
+        ensure!(
+            discovery.fleet.brokers().any(|(_, it)| !it.peers.is_empty()),
+            "the brokers already use controllers that no plan for hosts has installed; to adopt that \
+             migration, pass their files as --broker-config"
+        );
+    } else {
         ensure!(request.has_method, "pass --method offline or --method online");
         let (first, view) = (&request.broker_configs[0], &request.view);
         let (config, jaas) = (
@@ -234,7 +240,7 @@ impl HostRefresh {
         options
             .access
             .iter()
-            .for_each(|access| fleet.set_access(access.clone()));
+            .try_for_each(|access| fleet.set_access(access.clone()))?;
         let jaas = |fleet: &Fleet| fs::read(jaas_of(fleet, &plan.hosts(), fleet.brokers().next()?.0)?).ok();
         // A file that differs from the broker's is from --zookeeper-jaas.
         let is_copy = fs::read(plan.zookeeper_jaas()).is_ok_and(|own| Some(own) == jaas(&fleet));
@@ -244,6 +250,21 @@ impl HostRefresh {
             replace(&plan.zookeeper_jaas(), &content)?;
         }
         refresh.save(plan).map(|_| refresh)
+    }
+
+    /// Returns the files of the stopped brokers that were edited. The rest of a refresh reads only running ones.
+    pub(super) fn edited_files(&self, plan: &Plan) -> anyhow::Result<Vec<BrokerFile>> {
+        let Some(discovery) = &self.discovery else {
+            return Ok(Vec::new());
+        };
+        let is_edited =
+            |id: &NodeId| fs::read(config_of(&plan.hosts(), *id)).ok() != fs::read(plan.given(*id)).ok();
+        discovery
+            .read_stopped()?
+            .into_iter()
+            .filter(is_edited)
+            .map(|id| broker_file(&discovery.fleet, &plan.hosts(), id))
+            .collect()
     }
 
     /// Finds the registered brokers, and returns the files of those that the plan lacks.

@@ -129,7 +129,7 @@ impl Load {
     /// # Errors
     ///
     /// Fails if the producer's output cannot be read.
-    pub fn longest_pause(&self) -> anyhow::Result<Duration> {
+    fn longest_pause(&self) -> anyhow::Result<Duration> {
         let acknowledgements = acknowledgements(&self.producer.output()?);
         let times: Vec<u64> = acknowledgements.into_keys().collect();
         let pauses = times.windows(2).map(|pair| pair[1] - pair[0]);

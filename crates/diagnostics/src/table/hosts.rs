@@ -7,6 +7,11 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a host cannot be reached, or a node cannot be installed or started on it",
         impact: "the migration would fail after it has begun",
         fix: "correct the cause that the finding names";
+    UnitNeedsReview = "unit-needs-review", Blocker(ByCode),
+        summary: "a broker's unit runs scripts whose effects are unknown",
+        impact: "the broker may fail at a later start, such as after a reboot or once ZooKeeper is stopped",
+        fix: "move what a start script prepares to ExecStartPre, and remove waits for ZooKeeper. Then run \
+            `kraft-bridge plan --refresh PLAN`, or accept this blocker";
     JarsNotMigrated = "jars-not-migrated", Warning,
         summary: "a broker's installation has jars that are not part of Apache Kafka, and that its settings do not name",
         impact: "the new release gets only the jars with a class that the settings name, so a plugin may lack a library",

@@ -58,7 +58,8 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a node runs with another value than the one that it would restart with",
         impact: "the restart would undo the running value",
         fix: "to keep the running value, run `kraft-bridge plan --refresh PLAN`; if the plan has had that value \
-            before, add --broker-config with the broker's file. Accept this blocker if the change is intended",
+            before, or cannot read a stopped broker, add --broker-config with a copy of the broker's file. Accept this \
+            blocker if the change is intended",
         note: "the running values come from DescribeConfigs, and from the command line and the file of the \
             node's process. They are compared in every dry run and before every stop. \
             `--accept restart-changes-setting@KEY` accepts one key",

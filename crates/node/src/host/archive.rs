@@ -28,6 +28,8 @@ pub struct Archive {
     /// The directory that contains `bin` and `libs`.
     pub(super) top: PathBuf,
     pub(super) sha512: String,
+    /// Its files, relative to that directory.
+    pub(super) files: Vec<PathBuf>,
 }
 
 /// A reader that hashes what passes through it.
@@ -82,11 +84,16 @@ impl Archive {
     /// Returns true if it is installed, and fails if its directory has other content.
     pub(super) fn is_installed(&self) -> anyhow::Result<bool> {
         let home = self.home();
-        for file in [START_SCRIPT, &format!("libs/{}.jar", self.name)] {
+        for file in self
+            .files
+            .iter()
+            .filter(|it| it.starts_with("libs") || it.ends_with(START_SCRIPT))
+        {
             ensure!(
                 !home.exists() || home.join(file).is_file(),
-                "{} has no {file}; move that directory away",
-                home.display()
+                "{} lacks the archive's {}; add that file, or move the directory away if nothing uses it",
+                home.display(),
+                file.display()
             );
         }
         Ok(home.exists())
@@ -113,12 +120,14 @@ impl Archive {
     }
 }
 
-/// Returns the path and the size of each entry.
+/// Returns the path and the size of each file.
 fn list(content: impl Read) -> anyhow::Result<Vec<(PathBuf, u64)>> {
     let (mut archive, mut entries) = (tar::Archive::new(GzDecoder::new(content)), Vec::new());
     for entry in archive.entries()? {
         let entry = entry?;
-        entries.push((entry.path()?.into_owned(), entry.size()));
+        if !entry.header().entry_type().is_dir() {
+            entries.push((entry.path()?.into_owned(), entry.size()));
+        }
     }
     // The checksum of gzip follows the last entry.
     io::copy(&mut archive.into_inner(), &mut io::sink())?;
@@ -148,6 +157,10 @@ fn describe(entries: &[(PathBuf, u64)]) -> anyhow::Result<Archive> {
         version: (version.0, version.1, version.2),
         unpacked_bytes: entries.iter().map(|(_, size)| size).sum(),
         top: top.to_owned(),
+        files: entries
+            .iter()
+            .filter_map(|(path, _)| Some(path.strip_prefix(top).ok()?.to_owned()))
+            .collect(),
         ..Archive::default()
     })
 }

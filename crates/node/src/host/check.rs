@@ -8,24 +8,27 @@ use anyhow::{Context, ensure};
 use kraft_bridge_files::atomic_file::parent;
 use kraft_bridge_files::user::{User, nearest_existing};
 use kraft_bridge_terminal::error_message;
-use rustix::fs::{StatVfsMountFlags, statvfs};
+use rustix::fs::{Access, AtFlags, CWD, StatVfsMountFlags, accessat, statvfs};
+use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
 use super::install::has_bridge;
 use super::ledger::{LEDGER, Ledger};
-use super::model::{BRIDGE_HOME, DROP_IN, Definition, Software, UNITS};
+use super::model::{BRIDGE_HOME, Broker, DROP_IN, Definition, Software, UNITS};
 use super::render::HOLD_DROP_IN;
 use super::service::Resolved;
 use super::survey::listening_ports;
 use super::systemctl::Properties;
 use super::{environment, java, render};
+use crate::kafka::apache_version;
+use crate::kafka::variables::LOG_DIR;
 
 /// The space that must remain for units, configuration files and logs.
 const RESERVE_BYTES: u64 = 4 << 20;
 /// The user that tries Java on a host where Kafka's does not exist yet.
 const OVERFLOW_ID: u32 = 65534;
 
-/// Checks the definitions of one node.
+/// Checks the definitions of a host's nodes.
 #[derive(Serialize, Deserialize)]
 pub struct Check(pub Vec<Definition>);
 
@@ -46,45 +49,39 @@ pub struct Readiness {
 
 impl Check {
     pub(super) fn run(self) -> anyhow::Result<Vec<Readiness>> {
-        let (ledger, mut missing) = (Ledger::read()?, BTreeSet::new());
-        let check = |definition: &Definition| {
+        let (ledger, missing) = (
+            Ledger::read()?,
+            Vec::from_iter(self.0.iter().map(missing_software)),
+        );
+        let bytes = BTreeSet::from_iter(missing.iter().flatten().flatten())
+            .iter()
+            .map(|(_, bytes)| bytes)
+            .sum();
+        let check = |(definition, missing): (&Definition, anyhow::Result<Option<(PathBuf, u64)>>)| {
             let mut readiness = Readiness::default();
-            let result = readiness.check_software(definition, &mut missing);
+            let result = missing
+                .and_then(|it| it.map_or(Ok(()), |(home, _)| readiness.check_installation(&home, bytes)));
             let result = result.and_then(|()| readiness.check_start(definition, &ledger));
             Readiness {
                 problem: result.err().map(|error| error_message(&error)),
                 ..readiness
             }
         };
-        Ok(self.0.iter().map(check).collect())
+        Ok(self.0.iter().zip(missing).map(check).collect())
     }
 }
 
 impl Readiness {
-    /// `missing` has the directories and sizes of the software that the earlier definitions need.
-    fn check_software(
-        &mut self,
-        definition: &Definition,
-        missing: &mut BTreeSet<(PathBuf, u64)>,
-    ) -> anyhow::Result<()> {
-        let (home, bytes) = match &definition.software {
-            Software::Release(archive) if !archive.is_installed()? => {
-                (archive.home(), archive.unpacked_bytes)
-            }
-            Software::Bridge(_) if !has_bridge()? => {
-                (BRIDGE_HOME.into(), env::current_exe()?.metadata()?.len())
-            }
-            _ => return Ok(()),
-        };
+    /// `bytes` is the size of all software that the host lacks.
+    fn check_installation(&mut self, home: &Path, bytes: u64) -> anyhow::Result<()> {
         self.lacks_software = true;
-        self.paths.insert(home.clone());
-        missing.insert((home.clone(), bytes));
-        let flags = statvfs(nearest_existing(&home))?.f_flag;
+        self.paths.insert(home.to_owned());
+        let flags = statvfs(nearest_existing(home))?.f_flag;
         ensure!(
             !flags.contains(StatVfsMountFlags::NOEXEC),
             "/opt is mounted with noexec; mount it without"
         );
-        require_space(&home, missing.iter().map(|(_, bytes)| bytes).sum())
+        require_space(home, bytes)
     }
 
     fn check_start(&mut self, definition: &Definition, ledger: &Ledger) -> anyhow::Result<()> {
@@ -126,27 +123,82 @@ impl Readiness {
         }
     }
 
-    /// Fails unless the user reaches the program, the configuration, the agents and the JAAS file.
+    /// Fails unless the user reaches the program, the configuration, the agents and the JAAS file, and can write its logs.
     fn check_access(&self, definition: &Definition, resolved: &Resolved, user: &User) -> anyhow::Result<()> {
         let inputs = environment::options(&resolved.variables).filter_map(|option| {
             let agent = option
                 .strip_prefix("-javaagent:")
                 .and_then(|it| it.split('=').next());
-            agent.or(option.strip_prefix("-Djava.security.auth.login.config="))
+            agent.or(option
+                .strip_prefix(environment::JAAS)
+                .map(|it| it.trim_start_matches('=').trim_start_matches("file:")))
         });
         let program = Some(resolved.command[0].as_str()).filter(|_| !self.lacks_software);
         let files = inputs
             .chain(program)
-            .map(PathBuf::from)
-            .filter(|it| it.is_absolute() && !self.paths.contains(it));
+            .map(|it| definition.directory().join(it))
+            .filter(|it| !self.paths.contains(it));
         // Looking up `.` requires the permission to enter the directory.
         let directory = nearest_existing(parent(&definition.path(""))).join(".");
         let (name, _user) = (&definition.broker.account.user, user.act()?);
         for path in files.chain([directory]) {
             fs::metadata(&path).with_context(|| format!("user {name} cannot reach {}", path.display()))?;
         }
+        // Java 17 exits if it cannot create its GC log, where Java 8 only warned.
+        let logs = resolved
+            .variables
+            .get(LOG_DIR)
+            .map(|it| definition.directory().join(it));
+        let output = definition
+            .broker
+            .output
+            .clone()
+            .filter(|_| definition.controller().is_none());
+        let paths = logs
+            .into_iter()
+            .chain(output.map(|(file, _)| file))
+            .filter(|_| !resolved.files.is_empty());
+        for path in paths.filter(|it| it.exists() || !self.paths.contains(it)) {
+            let access = accessat(CWD, nearest_existing(&path), Access::WRITE_OK, AtFlags::EACCESS);
+            ensure!(
+                access != Err(Errno::ACCESS),
+                "user {name} cannot write {}; give it to that user",
+                path.display()
+            );
+        }
         Ok(())
     }
+}
+
+/// Returns the directory and the size of the software, unless it is installed.
+fn missing_software(definition: &Definition) -> anyhow::Result<Option<(PathBuf, u64)>> {
+    Ok(match &definition.software {
+        Software::Release(archive) if !archive.is_installed()? => {
+            Some((archive.home(), archive.unpacked_bytes))
+        }
+        Software::Bridge(_) if !has_bridge()? => {
+            Some((BRIDGE_HOME.into(), env::current_exe()?.metadata()?.len()))
+        }
+        Software::Old => check_old_release(&definition.broker).map(|()| None)?,
+        _ => None,
+    })
+}
+
+/// The operator may have moved a link or upgraded a package since the broker ran.
+fn check_old_release(broker: &Broker) -> anyhow::Result<()> {
+    let version = broker.version.as_deref().and_then(apache_version);
+    ensure!(
+        version.is_none_or(|it| it.0 < 4),
+        "the broker has never run a release for ZooKeeper on this host; revert to another release than the \
+         source with --to, whose archive is then installed"
+    );
+    ensure!(
+        broker.version.is_none() || broker.jar.is_file(),
+        "the old release was moved or replaced: {} is missing; restore it. If the broker now runs another \
+         release in ZooKeeper mode, create a new plan",
+        broker.jar.display()
+    );
+    Ok(())
 }
 
 fn check_broker_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {

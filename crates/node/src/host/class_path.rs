@@ -26,6 +26,7 @@ const SCRIPT_MARK: &str = "/bin/../";
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct ClassPath {
     pub(super) version: Option<String>,
+    pub(super) jar: PathBuf,
     pub(super) start_script: Option<PathBuf>,
     /// The entries outside the installation.
     pub(super) external: Vec<PathBuf>,
@@ -44,15 +45,18 @@ impl ClassPath {
         );
         let jars = Vec::from_iter(entries.iter().flat_map(|entry| expand(entry)));
         let cores = jars.iter().filter(|jar| jar_version(name(jar)).is_some());
-        let Some(core) = cores.min_by_key(|jar| name(jar).len()) else {
+        let Some(core) =
+            cores.min_by_key(|jar| (name(jar).len(), !jar.to_string_lossy().contains(SCRIPT_MARK)))
+        else {
             return ClassPath::default();
         };
         let bin = core
             .to_str()
             .and_then(|it| Some(Path::new(it.split_once(SCRIPT_MARK)?.0).join("bin")));
-        let is_own = |path: &Path| {
-            path.parent() == core.parent() || bin.as_ref().is_some_and(|it| path.starts_with(it))
-        };
+        // CLASSPATH can name the same directory in another way.
+        let real = |path: &Path| path.parent().and_then(|it| it.canonicalize().ok());
+        let is_own =
+            |path: &Path| real(path) == real(core) || bin.as_ref().is_some_and(|it| path.starts_with(it));
         let is_added = |jar: &&PathBuf| {
             jar.parent() == core.parent()
                 && name(jar).ends_with(".jar")
@@ -63,6 +67,7 @@ impl ClassPath {
             .flat_map(|bin| ["kafka-server-start.sh", "kafka-server-start"].map(|it| bin.join(it)));
         ClassPath {
             version: jar_version(name(core)),
+            jar: core.clone(),
             start_script: scripts.into_iter().find(|script| script.is_file()),
             external: entries.iter().filter(|entry| !is_own(entry)).cloned().collect(),
             added: jars.iter().filter(is_added).cloned().collect(),
@@ -117,12 +122,13 @@ mod tests {
         }
         let expected = ClassPath {
             version: Some("7.4.0-ccs".to_owned()),
+            jar: path("bin/../j/kafka_2.13-7.4.0-ccs.jar"),
             start_script: Some(path("bin/kafka-server-start")),
             external: vec!["/plugins/*".into()],
             added: vec![path("bin/../j/reporter.jar")],
         };
         assert_eq!(
-            ClassPath::read(":/plugins/*:bin/../j/*:bin/../telemetry/*", root.path()),
+            ClassPath::read(":/plugins/*:j/*:bin/../j/*:bin/../telemetry/*", root.path()),
             expected
         );
     }

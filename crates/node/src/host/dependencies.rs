@@ -32,9 +32,9 @@ pub(super) fn remove(unit: &str, ledger: &Ledger) -> anyhow::Result<(Vec<File>, 
     {
         let text = fs::read(&path).map_err(FileError::at(&path, "read"))?;
         let text = String::from_utf8_lossy(&text);
-        let (edited, target) = (strip(&text, is_zookeeper, &mut removed), editable(&path, unit));
+        let ((edited, undo), target) = (strip(&text, is_zookeeper, &mut removed), editable(&path, unit));
         if edited != text || ledger.is_edited(unit, &target) {
-            files.push(File::edit_of(&path, target, edited)?);
+            files.push(File::edit_of(&path, target, edited, undo)?);
         }
     }
     Ok((files, removed))
@@ -48,7 +48,13 @@ fn editable(path: &Path, unit: &str) -> PathBuf {
     }
 }
 
-fn strip(text: &str, is_zookeeper: impl Fn(&str) -> bool, removed: &mut BTreeSet<String>) -> String {
+/// Returns the text without the dependencies, and sections that add them again.
+fn strip(
+    text: &str,
+    is_zookeeper: impl Fn(&str) -> bool,
+    removed: &mut BTreeSet<String>,
+) -> (String, String) {
+    let mut undo = String::new();
     let lines = Vec::from_iter(text.split_inclusive('\n'));
     let entries = lines
         .chunk_by(|line, _| line.ends_with("\\\n"))
@@ -57,13 +63,13 @@ fn strip(text: &str, is_zookeeper: impl Fn(&str) -> bool, removed: &mut BTreeSet
         let (key, value) = entry.split_once('=').unwrap_or_default();
         let words = value.split_whitespace().filter(|it| *it != "\\");
         let (dropped, kept): (Vec<_>, Vec<_>) = words.partition(|it| is_zookeeper(it));
-        let has_port = value
-            .split(|it: char| !it.is_alphanumeric())
-            .any(|it| it == "2181");
         match key.trim() {
-            // Such a command waits for ZooKeeper.
-            "ExecStartPre" if has_port => String::new(),
+            "ExecStartPre" if waits_for_zookeeper(value) => {
+                undo += &format!("\n[Service]\n{entry}");
+                String::new()
+            }
             key if DIRECTIVES.contains(&key) && !dropped.is_empty() => {
+                undo += &format!("\n[Unit]\n{entry}");
                 removed.extend(dropped.into_iter().map(str::to_owned));
                 if kept.is_empty() {
                     String::new()
@@ -74,7 +80,14 @@ fn strip(text: &str, is_zookeeper: impl Fn(&str) -> bool, removed: &mut BTreeSet
             _ => entry.clone(),
         }
     };
-    entries.map(edit).collect()
+    (entries.map(edit).collect(), undo)
+}
+
+/// Returns true if a command has ZooKeeper's default port.
+pub(super) fn waits_for_zookeeper(command: &str) -> bool {
+    command
+        .split(|it: char| !it.is_alphanumeric())
+        .any(|it| it == "2181")
 }
 
 #[cfg(test)]
@@ -86,8 +99,14 @@ mod tests {
         let text = "[Unit]\n# Requires=zk.service\nRequires = a.mount \\\n  zk.service\nPartOf=zk.service\nAfter=zk.service\n\
                     [Service]\nExecStartPre=/bin/nc -z localhost 2181\nExecStartPre=/bin/true";
         let mut removed = BTreeSet::new();
+        let (edited, undo) = strip(text, |name| name == "zk.service", &mut removed);
+        assert!(
+            undo.ends_with(
+                "\n[Unit]\nPartOf=zk.service\n\n[Service]\nExecStartPre=/bin/nc -z localhost 2181\n"
+            )
+        );
         assert_eq!(
-            strip(text, |name| name == "zk.service", &mut removed),
+            edited,
             "[Unit]\n# Requires=zk.service\nRequires=a.mount\nAfter=zk.service\n[Service]\nExecStartPre=/bin/true"
         );
         assert_eq!(removed, ["zk.service".to_owned()].into());

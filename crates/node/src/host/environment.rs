@@ -7,13 +7,14 @@ use itertools::Itertools;
 use kraft_bridge_protocol::endpoint::is_loopback;
 
 use super::model::{Broker, Controller, Definition};
-use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION};
+use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION, REMOVED};
 use crate::kafka::references::relocate;
 use crate::kafka::variables::{
     HEAP, JMX, JMX_PORT, LOG_DIR, LOGGING, OPTIONS, RMI_HOST, TUNING, Variables, controller_heap,
     is_exportable, variable_of,
 };
 
+pub(super) const JAAS: &str = "-Djava.security.auth.login.config=";
 const EXTRA: &str = "EXTRA_ARGS";
 const GC_LOG: &str = "KAFKA_GC_LOG_OPTS";
 const READ_BY_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
@@ -34,9 +35,6 @@ const TRANSIENT: &[&str] = &[
     "PIDFILE", "PWD", "SHELL", "SHLVL", "TERM", "USER", "CREDENTIALS_DIRECTORY", "RUNTIME_DIRECTORY",
 ];
 const TRANSIENT_PREFIXES: [&str; 5] = ["MEMORY_PRESSURE_", "SUDO_", "SYSTEMD_", "WATCHDOG_", "XDG_"];
-/// Parts of the `-XX` options of Java 8 that Java 17 rejects.
-#[rustfmt::skip]
-const REMOVED: [&str; 7] = ["CMS", "ConcMarkSweep", "ParNew", "PermSize", "GCLog", "+Print", "-Print"];
 /// Prefixes of the options that name a broker's own output, or a file that can contain its ports.
 #[rustfmt::skip]
 const ONLY_FOR_BROKER: [&str; 10] = [
@@ -59,14 +57,23 @@ pub fn of_broker(broker: &Broker) -> Variables {
     let mut previous = None;
     for option in broker.options.iter().filter(|it| !exported.contains(it.as_str())) {
         if option.starts_with('-') {
-            previous = variable_of(option).or(option.starts_with(JMX_PORT).then_some(JMX));
+            let is_own_log = option.starts_with("-Xlog") && !option.contains("kafkaServer-gc.log");
+            previous = variable_of(option)
+                .or(option.starts_with(JMX_PORT).then_some(JMX))
+                .or(is_own_log.then_some(GC_LOG));
         }
         if let Some(name) = previous {
             *variables.entry(name.to_owned()).or_default() += &format!(" {option}");
         }
     }
     edit_options(&mut variables, |option| {
-        (!is_added_by_script(broker, option)).then(|| option.to_owned())
+        match option.strip_prefix(JAAS) {
+            // A rehearsal, and a controller on another host, have another working directory.
+            Some(path) if !path.contains([':', '=']) => {
+                Some(format!("{JAAS}{}", broker.directory.join(path).display()))
+            }
+            _ => (!is_added_by_script(broker, option)).then(|| option.to_owned()),
+        }
     });
     let is_default = |it: &str| {
         DEFAULT_TUNING.contains(&it)
@@ -80,6 +87,16 @@ pub fn of_broker(broker: &Broker) -> Variables {
         .iter()
         .find_map(|it| it.strip_prefix(LOG_DIR_OPTION));
     variables.extend(logs.map(|path| (LOG_DIR.to_owned(), path.to_owned())));
+    if logs.is_none() && broker.start_script.is_none() {
+        // By default, the script would add a GC log in the installation, which belongs to root.
+        variables
+            .entry(EXTRA.to_owned())
+            .or_insert("-name kafkaServer".to_owned());
+    }
+    // The option that the script has derived from it is carried, and must not appear twice.
+    variables
+        .entry("KAFKA_DEBUG".to_owned())
+        .and_modify(String::clear);
     if !broker.plugins.is_empty() || broker.unit.variables.contains_key("CLASSPATH") {
         variables.insert(
             "CLASSPATH".to_owned(),
@@ -122,6 +139,39 @@ pub(super) fn of_controller(definition: &Definition, controller: &Controller) ->
     variables.insert(HEAP.to_owned(), heap);
     variables.insert(LOG_DIR.to_owned(), definition.logs().display().to_string());
     variables
+}
+
+/// Returns a broker with the changes that the operator has since made to the variables of its `unit`.
+pub(super) fn updated(broker: &Broker, unit: Variables) -> Broker {
+    let (old, mut new) = (&broker.unit.variables, broker.clone());
+    for name in old
+        .keys()
+        .chain(unit.keys())
+        .unique()
+        .filter(|name| old.get(*name) != unit.get(*name))
+    {
+        let (mut before, after) = (new.variables.remove(name).unwrap_or_default(), unit.get(name));
+        new.variables
+            .extend(after.map(|value| (name.clone(), value.clone())));
+        if name == OPTIONS {
+            // Kafka's scripts have no default for it, so the other options are those that a wrapper has appended.
+            before = old.get(name).cloned().unwrap_or_default();
+        }
+        new.options.retain(|it| match name.as_str() {
+            "JMX_PORT" => !starts_with_any(it, &[JMX_PORT, RMI_PORT]),
+            LOG_DIR => !it.starts_with(LOG_DIR_OPTION),
+            _ => it.starts_with(LOG_DIR_OPTION) || !before.split_whitespace().contains(it.as_str()),
+        });
+        let added = after.filter(|_| READ_BY_SCRIPT.contains(&name.as_str()));
+        new.options.extend(
+            added
+                .iter()
+                .flat_map(|it| it.split_whitespace())
+                .map(str::to_owned),
+        );
+    }
+    new.unit.variables = unit;
+    new
 }
 
 /// Removes the options that Java 17 rejects.
@@ -169,14 +219,19 @@ pub fn is_input(broker: &Broker, file: &Path) -> bool {
     named
         .iter()
         .chain(&broker.plugins)
+        .chain(&jaas(broker))
         .any(|entry| is_named(file, entry))
 }
 
 /// Returns the path of a broker's JAAS file.
 pub fn jaas(broker: &Broker) -> Option<PathBuf> {
     let options = inputs(broker).join(" ");
-    let value = crate::kafka::variables::option(&options, "-Djava.security.auth.login.config=")?;
-    Some(value.trim_start_matches('=').trim_start_matches("file:").into())
+    let value = crate::kafka::variables::option(&options, JAAS)?;
+    Some(
+        broker
+            .directory
+            .join(value.trim_start_matches('=').trim_start_matches("file:")),
+    )
 }
 
 /// Returns the URL of a broker's JMX exporter or Jolokia agent, with `{host}` for its host.
@@ -208,11 +263,13 @@ fn is_added_by_script(broker: &Broker, option: &str) -> bool {
             .iter()
             .any(|it| option.strip_prefix(it) == Some(port))
     });
-    let is_log_dir = broker
-        .options
-        .iter()
-        .find(|it| it.starts_with(LOG_DIR_OPTION))
-        .is_some_and(|it| it == option);
+    let is_log_dir = option.starts_with(LOG_DIR_OPTION)
+        && broker
+            .options
+            .iter()
+            .filter(|it| it.starts_with(LOG_DIR_OPTION))
+            .skip(1)
+            .all(|it| it != option);
     option == "-daemon" || ((is_port || is_log_dir) && !options(&broker.unit.variables).contains(&option))
 }
 

@@ -62,7 +62,7 @@ fn copy_bridge(ledger: &mut Ledger) -> anyhow::Result<()> {
     let home = Path::new(BRIDGE_HOME);
     // The operator's own directory of that name must not be removed later.
     if !home.exists() {
-        ledger.software.insert(home.to_owned());
+        ledger.software.insert(home.to_owned(), 1);
     }
     ledger.create_directory(home, Access::own(0o755))?;
     Ok(replace_with_access(
@@ -77,7 +77,7 @@ fn unpack(archive: &Archive, input: impl Read, ledger: &mut Ledger) -> anyhow::R
     let (home, temporary) = (archive.home(), sibling(&archive.home(), TEMPORARY_SUFFIX));
     let discard = || if_exists(fs::remove_dir_all(&temporary)).map_err(FileError::at(&temporary, "remove"));
     ledger.create_directory(parent(&home), Access::own(0o755))?;
-    ledger.software.insert(home.clone());
+    ledger.software.insert(home.clone(), archive.files.len());
     ledger.save()?;
     discard()?;
     let directory = handle::create_dir(&temporary, 0o700).map_err(FileError::at(&temporary, "create"))?;

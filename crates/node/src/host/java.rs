@@ -129,8 +129,8 @@ pub(super) fn try_options<'a>(
         .with_context(|| format!("cannot run {}", java.display()))?;
     ensure!(
         output.status.success(),
-        "{} does not start with the broker's options: {}. Remove the option from the broker's service, restart it, \
-         and run `kraft-bridge plan --refresh PLAN`",
+        "{} does not start with the broker's options: {}. Set the variable that has the option in the broker's unit, \
+         without it. Then run `systemctl daemon-reload` and `kraft-bridge plan --refresh PLAN`",
         java.display(),
         String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
             .lines()

@@ -15,7 +15,10 @@ use kraft_bridge_files::atomic_file::{
 use kraft_bridge_files::handle;
 use serde::{Deserialize, Serialize};
 
-use super::model::{Account, Broker, Content, Definition, UNITS};
+use super::model::{Account, Broker, Content, Definition, KnownController, UNITS};
+use super::render::HOLD_DROP_IN;
+use super::systemctl::parse_environment_file;
+use crate::kafka::variables::Variables;
 
 /// The path of the ledger on each host.
 pub(super) const LEDGER: &str = "/var/lib/kraft-bridge/changes.json";
@@ -28,23 +31,22 @@ pub(super) struct File {
 }
 
 /// The readers of a file.
-#[derive(Clone, Copy)]
 pub(super) enum Kind {
     Public,
     /// Only root.
     Secret,
     /// Only Kafka's user.
     OfKafka,
-    /// Those of the operator's file that it replaces or overrides.
-    Edit(Access),
+    /// Those of the operator's file that it replaces or overrides. The text has the sections that undo the edit.
+    Edit(Access, String),
 }
 
 /// The changes to a host.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Ledger {
     units: BTreeMap<String, Entry>,
-    /// The directories with installed software.
-    pub(super) software: BTreeSet<PathBuf>,
+    /// The directories with installed software, each with its number of files.
+    pub(super) software: BTreeMap<PathBuf, usize>,
     /// The other directories that were created.
     directories: BTreeSet<PathBuf>,
     #[serde(skip)]
@@ -59,6 +61,9 @@ struct Entry {
     cluster_id: Option<String>,
     /// The broker before the migration, for a plan that adopts it.
     broker: Option<Broker>,
+    controller: Option<KnownController>,
+    /// Every assignment that was ever generated for the node. Any other in its file is the operator's.
+    variables: BTreeSet<(String, String)>,
     /// The files that were added.
     created: BTreeSet<PathBuf>,
     edited: BTreeMap<PathBuf, Edit>,
@@ -68,6 +73,7 @@ struct Entry {
 struct Edit {
     original: Original,
     written: Content,
+    undo: String,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -88,9 +94,29 @@ impl File {
     }
 
     /// Creates a changed version of the file `source`.
-    pub(super) fn edit_of(source: &Path, path: PathBuf, text: String) -> Result<File, FileError> {
+    pub(super) fn edit_of(
+        source: &Path,
+        path: PathBuf,
+        text: String,
+        undo: String,
+    ) -> Result<File, FileError> {
         let file = fs::metadata(source).map_err(FileError::at(source, "stat"))?;
-        Ok(File::new(path, text, Kind::Edit(file.into())))
+        Ok(File::new(path, text, Kind::Edit(file.into(), undo)))
+    }
+}
+
+impl Edit {
+    /// Returns the original, or else the operator's later version with the removed lines; `None` if it has those.
+    fn reverse(self, current: Content) -> Option<Original> {
+        if current == self.written {
+            return Some(self.original);
+        }
+        let text = String::from_utf8_lossy(&current.0);
+        let is_complete = self
+            .undo
+            .lines()
+            .all(|line| line.is_empty() || text.lines().any(|it| it == line));
+        (!is_complete).then(|| Original::File(Content([&current.0, self.undo.as_bytes()].concat())))
     }
 }
 
@@ -127,6 +153,42 @@ impl Ledger {
         self.units.get(unit)?.broker.as_ref()
     }
 
+    pub(super) fn controllers(&self) -> Vec<KnownController> {
+        self.units
+            .values()
+            .filter_map(|it| it.controller.clone())
+            .collect()
+    }
+
+    /// Returns the drop-ins that keep nodes stopped.
+    pub(super) fn holds(&self) -> impl Iterator<Item = &PathBuf> {
+        self.units
+            .values()
+            .flat_map(|it| &it.created)
+            .filter(|it| it.ends_with(HOLD_DROP_IN))
+    }
+
+    /// Returns the variables that the operator has added to a node's environment file, or has changed there.
+    pub(super) fn edited_variables(&self, unit: &str, file: &Path) -> Result<Variables, FileError> {
+        let Some(entry) = self.units.get(unit).filter(|it| it.created.contains(file)) else {
+            return Ok(Variables::new());
+        };
+        let current = parse_environment_file(&String::from_utf8_lossy(&read(file)?.unwrap_or_default().0));
+        Ok(current
+            .into_iter()
+            .filter(|it| !entry.variables.contains(it))
+            .collect())
+    }
+
+    /// Notes generated variables before they are written.
+    pub(super) fn add_variables(&mut self, unit: &str, variables: Variables) {
+        self.units
+            .entry(unit.to_owned())
+            .or_default()
+            .variables
+            .extend(variables);
+    }
+
     pub(super) fn is_edited(&self, unit: &str, path: &Path) -> bool {
         self.units
             .get(unit)
@@ -159,7 +221,7 @@ impl Ledger {
         );
         for file in files
             .iter()
-            .filter(|it| !matches!(it.kind, Kind::Edit(_)) && !own.contains(&it.path))
+            .filter(|it| !matches!(it.kind, Kind::Edit(..)) && !own.contains(&it.path))
         {
             ensure!(
                 file.path.symlink_metadata().is_err(),
@@ -175,6 +237,11 @@ impl Ledger {
         self.require_unclaimed(definition, files)?;
         let entry = self.units.entry(definition.unit.clone()).or_default();
         entry.cluster_id = Some(definition.cluster_id.clone());
+        entry.controller = definition.controller().map(|it| KnownController {
+            id: (definition.cluster_id.clone(), definition.id),
+            unit: definition.unit.clone(),
+            port_offset: it.port_offset,
+        });
         entry.broker = definition
             .controller()
             .is_none()
@@ -190,9 +257,9 @@ impl Ledger {
             Kind::Public => Access::own(0o644),
             Kind::Secret => Access::own(0o600),
             Kind::OfKafka => Access::of(&account.require()?, 0o600),
-            Kind::Edit(access) => access,
+            Kind::Edit(access, _) => access,
         };
-        if let Kind::Edit(_) = file.kind {
+        if let Kind::Edit(_, undo) = &file.kind {
             let original = match (fs::read_link(path), read(path)?) {
                 (_, Some(content)) if content.0 == file.content => return Ok(()),
                 (Ok(target), _) => Original::Link(target),
@@ -203,6 +270,7 @@ impl Ledger {
                 Edit {
                     original,
                     written: Content(file.content.clone()),
+                    undo: undo.clone(),
                 },
             );
         } else {
@@ -227,13 +295,13 @@ impl Ledger {
         Ok(sync_parent(path)?)
     }
 
-    /// Undoes the change of one file. If the operator has changed an edited file since, that version remains.
+    /// Undoes the change of one file.
     pub(super) fn restore(&mut self, unit: &str, path: &Path) -> anyhow::Result<()> {
         let Some(entry) = self.units.get_mut(unit) else {
             return Ok(());
         };
         let original = match entry.edited.remove(path) {
-            Some(edit) => (read(path)? == Some(edit.written)).then_some(edit.original),
+            Some(edit) => read(path)?.and_then(|current| edit.reverse(current)),
             None => entry.created.remove(path).then_some(Original::Absent),
         };
         match original {
@@ -246,6 +314,9 @@ impl Ledger {
                 symlink(target, &temporary).map_err(FileError::at(&temporary, "create"))?;
                 rename(&temporary, path)?;
             }
+        }
+        for directory in path.ancestors().filter(|it| self.directories.contains(*it)) {
+            remove_if_empty(directory)?;
         }
         self.save()
     }

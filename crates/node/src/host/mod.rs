@@ -23,6 +23,7 @@ mod survey;
 mod systemctl;
 #[cfg(test)]
 mod tests;
+mod unit;
 
 use std::collections::BTreeSet;
 use std::io::BufRead;
@@ -37,9 +38,11 @@ use serde_json::Value;
 pub use self::check::{Check, Readiness};
 pub use self::declared::{Declaration, Declared, DeclaredAction};
 pub use self::install::Install;
-pub use self::model::{Account, Broker, Content, Controller, Definition, Role, Software, Unit};
+pub use self::model::{
+    Account, Broker, Content, Controller, Definition, KnownController, Role, Software, Unit,
+};
 pub use self::service::{Finish, Start, Stop};
-pub use self::survey::{Locate, Survey, Surveyed, SurveyedBroker};
+pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedBroker};
 
 /// A task with its input.
 pub trait HostTask: Into<HostRequest> {
@@ -70,7 +73,8 @@ macro_rules! tasks {
 tasks! {
     input;
     Survey() -> Surveyed;
-    Locate() -> BTreeSet<String>;
+    Locate() -> bool;
+    ReadConfig() -> Option<Content>;
     Check() -> Vec<Readiness>;
     Install(input) -> ();
     Stop() -> ();

@@ -9,6 +9,7 @@ use anyhow::Context;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kraft_bridge_files::user::User;
+use kraft_bridge_plan::Host;
 use kraft_bridge_protocol::NodeId;
 use nix::unistd;
 use serde::{Deserialize, Serialize};
@@ -43,8 +44,14 @@ pub struct Broker {
     pub added_jars: Vec<PathBuf>,
     /// The options of the JVM, without the class path.
     pub options: Vec<String>,
+    /// The hosts of all brokers, once a migration has recorded them.
+    pub peers: Vec<Host>,
+    /// Kafka's core jar.
+    pub(super) jar: PathBuf,
+    /// The working directory.
+    pub(super) directory: PathBuf,
     /// The entries of the class path that every release gets.
-    pub(super) plugins: Vec<PathBuf>,
+    pub plugins: Vec<PathBuf>,
     pub(super) class_path: String,
     pub(super) variables: Variables,
     /// The path under which `java` was started.
@@ -68,6 +75,10 @@ pub struct Unit {
     pub name: String,
     /// True if a migration had already changed its command.
     pub has_drop_in: bool,
+    /// The effects of a drop-in that the operator must review.
+    pub doubts: Vec<String>,
+    /// The values of `ExecStart` in its own files.
+    pub(super) commands: Vec<String>,
     /// The variables that it sets itself.
     pub(super) variables: Variables,
     /// The directives for the properties of the process that a script has changed, such as the user.
@@ -126,6 +137,18 @@ pub struct Controller {
     pub copies: Option<BTreeSet<PathBuf>>,
 }
 
+/// A controller that a migration has installed on a host.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct KnownController {
+    /// The id of its cluster, and its own.
+    pub id: (String, NodeId),
+    /// The name of its service.
+    pub unit: String,
+    /// See [`Controller::port_offset`].
+    pub port_offset: u16,
+}
+
 /// The program of a node.
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Software {
@@ -150,10 +173,28 @@ impl Definition {
         format!("/etc/kafka/node-{}{suffix}", self.id).into()
     }
 
+    pub(super) fn environment_file(&self) -> PathBuf {
+        format!("{VARIABLES_PREFIX}{}", self.id).into()
+    }
+
     /// Returns the path of a controller's copy of a file. A broker must not choose where root writes.
     pub(super) fn copy_of(&self, path: &Path) -> PathBuf {
         let names = path.components().filter(|it| matches!(it, Component::Normal(_)));
         self.path(".d").join(PathBuf::from_iter(names))
+    }
+
+    /// Returns true unless the node is a controller on a host without its broker.
+    pub(super) fn is_beside_broker(&self) -> bool {
+        self.controller().is_none_or(|it| it.copies.is_none())
+    }
+
+    /// Returns the working directory, to which the options and the settings can refer.
+    pub(super) fn directory(&self) -> &Path {
+        if self.is_beside_broker() {
+            &self.broker.directory
+        } else {
+            Path::new("/")
+        }
     }
 
     /// Returns the paths of all copies.

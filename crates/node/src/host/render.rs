@@ -1,7 +1,7 @@
 //! The units, drop-ins and files of a node. Source: systemd.service(5) and systemd.exec(5).
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::ensure;
 use itertools::Itertools;
@@ -11,7 +11,7 @@ use kraft_bridge_protocol::text::shell_quoted;
 use super::archive::START_SCRIPT;
 use super::environment;
 use super::ledger::{File, Kind};
-use super::model::{BRIDGE_HOME, DROP_IN, Definition, Role, Software, UNITS, VARIABLES_PREFIX, drop_in};
+use super::model::{BRIDGE_HOME, DROP_IN, Definition, Role, Software, UNITS, drop_in};
 use crate::kafka::variables::Variables;
 
 pub(super) const HOLD_DROP_IN: &str = "zzz-kraft-stopped.conf";
@@ -73,10 +73,7 @@ pub(super) fn files(
     command: &[String],
     variables: &Variables,
 ) -> anyhow::Result<Vec<File>> {
-    let (path, mut variables) = (
-        PathBuf::from(format!("{VARIABLES_PREFIX}{}", definition.id)),
-        variables.clone(),
-    );
+    let (path, mut variables) = (definition.environment_file(), variables.clone());
     let unit = match &definition.role {
         Role::Controller(_) => controller_unit(definition, command, &path)?,
         Role::Broker { controllers, .. } => {
@@ -174,11 +171,12 @@ fn controller_unit(definition: &Definition, command: &[String], variables: &Path
     let broker = &definition.broker;
     let text = format!(
         "[Unit]\nDescription=Apache Kafka KRaft controller {}\nWants=network-online.target\nAfter=network-online.target\n\n\
-         [Service]\n{}{}EnvironmentFile={}\n{}SuccessExitStatus=143\nRestart=on-failure\nRestartSec=5\nLimitNOFILE={}\n\
+         [Service]\n{}{}{}EnvironmentFile={}\n{}SuccessExitStatus=143\nRestart=on-failure\nRestartSec=5\nLimitNOFILE={}\n\
          NoNewPrivileges=yes\n\n[Install]\nWantedBy=multi-user.target\n",
         definition.id,
         directive("User", &broker.account.user)?,
         directive("Group", &broker.account.group)?,
+        directive("WorkingDirectory", &definition.directory().to_string_lossy())?,
         variables.display(),
         exec_start(command)?,
         broker.file_limit

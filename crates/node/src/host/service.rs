@@ -12,11 +12,10 @@ use serde::{Deserialize, Serialize};
 use super::ledger::{File, Ledger};
 use super::model::{Account, BRIDGE_HOME, Definition, Role, Software, UNITS, drop_in};
 use super::render::{HOLD_DROP_IN, ZOOKEEPER_DROP_IN};
-use super::survey::Process;
+use super::survey::{Process, own_config};
 use super::systemctl::{Properties, systemctl};
-use super::{dependencies, java, render};
+use super::{dependencies, environment, java, render, unit};
 use crate::kafka::variables::Variables;
-use crate::task::process::read_config;
 
 /// Shuts a node down cleanly, and keeps it stopped until [`Start`].
 #[derive(Serialize, Deserialize)]
@@ -46,6 +45,8 @@ pub struct Finish {
 pub(super) struct Resolved {
     pub(super) java: PathBuf,
     pub(super) variables: Variables,
+    /// The variables without the operator's edits of the node's file.
+    generated: Variables,
     pub(super) command: Vec<String>,
     /// Empty if the operator's own unit runs it.
     pub(super) files: Vec<File>,
@@ -53,10 +54,20 @@ pub(super) struct Resolved {
 
 impl Resolved {
     pub(super) fn new(definition: &Definition, ledger: &Ledger) -> anyhow::Result<Resolved> {
+        let (mut current, shown) = (definition.clone(), Properties::of(&definition.broker.unit.name)?);
+        if definition.is_beside_broker() {
+            current.broker = environment::updated(&definition.broker, shown.variables());
+        }
+        // The value of an `--override` can come from a variable.
+        let has_same_overrides = current.broker.overrides.is_empty()
+            || current.broker.unit.variables == definition.broker.unit.variables;
+        let definition = &current;
         let (java, own) = (java::choose(definition)?, java::own(&definition.broker));
         // On another host, the same path can lead to another release.
         let is_other_java = java != own || definition.controller().is_some();
-        let variables = render::variables(definition, &java, is_other_java);
+        let generated = render::variables(definition, &java, is_other_java);
+        let mut variables = generated.clone();
+        variables.extend(ledger.edited_variables(&definition.unit, &definition.environment_file())?);
         let (command, mut files) = (render::command(definition, &java), Vec::new());
         if let Role::Broker {
             uses_zookeeper: false,
@@ -67,12 +78,19 @@ impl Resolved {
             files.extend((!zookeeper.is_empty()).then(|| render::wants(&definition.unit, &zookeeper)));
             files.extend(edited);
         }
-        if java != definition.broker.launcher || !is_original(definition)? {
+        let has_own_command =
+            has_same_overrides && unit::values(&shown, &["ExecStart"]) == definition.broker.unit.commands;
+        if java != definition.broker.launcher
+            || variables != generated
+            || !has_own_command
+            || !is_original(definition)?
+        {
             files.extend(render::files(definition, &command, &variables)?);
         }
         Ok(Resolved {
             java,
             variables,
+            generated,
             command,
             files,
         })
@@ -85,23 +103,11 @@ fn is_original(definition: &Definition) -> anyhow::Result<bool> {
     if !matches!(definition.software, Software::Old) || broker.unit.has_drop_in {
         return Ok(false);
     }
-    let _user = broker.account.require()?.act()?;
     // Configuration management may have changed or removed the file since.
-    let Ok(file) = read_config(None, &broker.config) else {
-        return Ok(false);
-    };
-    let file = file.with_overrides(
-        broker
-            .overrides
-            .iter()
-            .map(|(key, value)| (key.as_str(), value.as_str())),
-    );
-    let planned = properties::decode(&definition.config.0)?;
-    let planned = planned.iter().map(|(key, value)| (key.as_str(), value.trim()));
-    Ok(file
-        .with_prefix("")
-        .map(|(key, value)| (key, value.trim()))
-        .eq(planned))
+    let current = own_config(broker)
+        .ok()
+        .and_then(|it| properties::decode(&it).ok());
+    Ok(current == Some(properties::decode(&definition.config.0)?))
 }
 
 impl Stop {
@@ -128,10 +134,9 @@ impl Stop {
 impl Start {
     pub(super) fn run(self) -> anyhow::Result<()> {
         let (definition, mut ledger) = (&*self.0, Ledger::lock()?);
-        let (unit, files) = (
-            definition.unit.as_str(),
-            Resolved::new(definition, &ledger)?.files,
-        );
+        let (unit, Resolved { files, generated, .. }) =
+            (definition.unit.as_str(), Resolved::new(definition, &ledger)?);
+        ledger.add_variables(unit, generated);
         ledger.write_all(definition, &files)?;
         let hold = drop_in(unit, HOLD_DROP_IN);
         let mut kept = BTreeSet::from_iter(files.into_iter().map(|it| it.path).chain(definition.copies()));
@@ -178,7 +183,7 @@ impl Finish {
         paths.extend(
             ledger
                 .software
-                .iter()
+                .keys()
                 .filter(|home| ledger.refers_to(Some(unit), home))
                 .cloned(),
         );
@@ -196,9 +201,10 @@ impl Finish {
                 .map(|it| it.path())
                 .filter(|it| it.is_symlink()),
         );
-        for home in ledger.software.clone() {
+        for (home, files) in ledger.software.clone() {
             // The operator may have begun to use a release for something else.
             let is_used = ledger.refers_to(None, &home)
+                || count_files(&home) > files
                 || arguments.iter().any(|it| it.contains(&*home.to_string_lossy()))
                 || links
                     .iter()
@@ -210,4 +216,17 @@ impl Finish {
         }
         Ok(())
     }
+}
+
+fn count_files(path: &Path) -> usize {
+    let entries = fs::read_dir(path).into_iter().flatten().flatten();
+    entries
+        .map(|it| {
+            if it.file_type().is_ok_and(|it| it.is_dir()) {
+                count_files(&it.path())
+            } else {
+                1
+            }
+        })
+        .sum()
 }

@@ -7,23 +7,25 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{Properties, View, log_dirs};
-use kraft_bridge_files::atomic_file::list_names;
+use kraft_bridge_files::atomic_file::{FileError, list_names};
+use kraft_bridge_files::handle::open_handle;
 use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_protocol::{NodeId, properties};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_terminal::error_message;
+use rustix::fs::{CWD, OFlags};
 use serde::{Deserialize, Serialize};
 
 use super::class_path::{ClassPath, expand, has_class};
 use super::ledger::Ledger;
-use super::model::{Account, Broker, Content, DROP_IN, Unit, drop_in};
+use super::model::{Account, Broker, Content, DROP_IN, KnownController, drop_in};
 use super::{environment, systemctl};
 use crate::kafka::classes::required_classes;
 use crate::kafka::command_line::{is_main_class, parse};
 use crate::kafka::references::{self, Files};
-use crate::kafka::variables::Variables;
+use crate::kafka::variables::option;
 use crate::kafka::{Settings, encode};
-use crate::task::process::{read_as, user_of};
+use crate::task::process::{read_as, read_regular, user_of};
 use crate::task::{jvm, logs};
 
 /// The size limit of a file that is copied to the plan.
@@ -35,9 +37,13 @@ const TCP_LISTEN: &str = "0A";
 #[derive(Serialize, Deserialize)]
 pub struct Survey;
 
-/// Returns those of the names and addresses that belong to the host.
+/// Returns true if a name or an address belongs to the host.
 #[derive(Serialize, Deserialize)]
-pub struct Locate(pub BTreeSet<String>);
+pub struct Locate(pub String);
+
+/// Returns the configuration of a stopped broker; `None` if a drop-in has replaced it.
+#[derive(Serialize, Deserialize)]
+pub struct ReadConfig(pub Box<Broker>);
 
 /// A host.
 #[derive(Default, Serialize, Deserialize)]
@@ -46,6 +52,8 @@ pub struct Surveyed {
     pub brokers: Vec<SurveyedBroker>,
     /// The reason why each other Kafka process was skipped.
     pub skipped: Vec<String>,
+    /// The controllers that migrations have installed.
+    pub controllers: Vec<KnownController>,
     /// True if a ZooKeeper server runs.
     pub has_zookeeper: bool,
     /// The TCP ports in use.
@@ -84,8 +92,17 @@ impl Survey {
             rustix::process::geteuid().is_root(),
             "the task does not run as root; set ansible_become to true"
         );
-        let processes = Process::list()?;
+        let (processes, ledger) = (Process::list()?, Ledger::read()?);
+        let held = ledger.holds().map(|path| {
+            format!(
+                "a migration has stopped a node; continue with its plan. If that is lost, plan with \
+                 --broker-config, and delete {} when a command prints that node's start",
+                path.display()
+            )
+        });
         let mut host = Surveyed {
+            controllers: ledger.controllers(),
+            skipped: held.collect(),
             has_zookeeper: processes.iter().any(Process::is_zookeeper),
             ports: listening_ports(),
             ..Surveyed::default()
@@ -104,9 +121,16 @@ impl Survey {
 }
 
 impl Locate {
-    pub(super) fn run(mut self) -> anyhow::Result<BTreeSet<String>> {
-        self.0.retain(|name| View::LOCAL.route.is_local(name));
-        Ok(self.0)
+    pub(super) fn run(self) -> anyhow::Result<bool> {
+        Ok(View::LOCAL.route.is_local(&self.0))
+    }
+}
+
+impl ReadConfig {
+    pub(super) fn run(self) -> anyhow::Result<Option<Content>> {
+        (!drop_in(&self.0.unit.name, DROP_IN).exists())
+            .then(|| own_config(&self.0).map(Content))
+            .transpose()
     }
 }
 
@@ -136,16 +160,10 @@ impl Process {
         else {
             return Ok(None);
         };
-        let (path, mut config) = (self.link("cwd")?.join(path), self.read(path.as_ref())?);
-        if !overrides.is_empty() {
-            config.extend(
-                format!(
-                    "\n\n# From --override.\n{}",
-                    encode(&overrides.iter().cloned().collect())
-                )
-                .bytes(),
-            );
-        }
+        let (path, config) = (
+            self.link("cwd")?.join(path),
+            with_overrides(self.read(path.as_ref())?, &overrides),
+        );
         let (file, settings) = (Properties::decode(&path, &config)?, properties::decode(&config)?);
         if file.non_empty("process.roles") == Some("controller") {
             return Ok(None);
@@ -165,7 +183,9 @@ impl Process {
             .or(configured)
             .context("it has no broker id yet")?;
         let broker = match Ledger::read()?.broker(unit) {
-            Some(original) if RunningConfig::from_file(&file).uses_controllers() => original.clone(),
+            Some(original) if RunningConfig::from_file(&file).uses_controllers() => {
+                environment::updated(original, shown.variables())
+            }
             _ => Broker {
                 config: path,
                 overrides,
@@ -217,9 +237,7 @@ impl Process {
         shown: &systemctl::Properties,
         settings: &Settings,
     ) -> anyhow::Result<Broker> {
-        let assignments = strings(self.pid, "environ")?;
-        let pairs = assignments.iter().filter_map(|it| it.split_once('='));
-        let variables = Variables::from_iter(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let variables = systemctl::assignments(strings(self.pid, "environ")?);
         let mut options = Vec::from_iter(
             self.arguments[1..]
                 .iter()
@@ -237,7 +255,16 @@ impl Process {
         let parts = user_of(self.pid)?
             .act()
             .map(|_user| ClassPath::read(&class_path, &directory))?;
-        let classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
+        let mut classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
+        let jaas = option(&options.join(" "), environment::JAAS)
+            .and_then(|path| self.read(path.as_ref()).ok())
+            .unwrap_or_default();
+        classes.extend(
+            String::from_utf8_lossy(&jaas)
+                .split_whitespace()
+                .filter(|it| it.contains('.'))
+                .map(str::to_owned),
+        );
         let is_named = |jar: &PathBuf| self.read(jar).is_ok_and(|content| has_class(&content, &classes));
         let (named, added_jars): (Vec<_>, _) = parts.added.into_iter().partition(is_named);
         let search_path = std::env::split_paths(variables.get("PATH").map_or("", String::as_str));
@@ -247,6 +274,8 @@ impl Process {
         let broker = Broker {
             account: Account::of(&user_of(self.pid)?)?,
             version: parts.version,
+            jar: parts.jar,
+            directory,
             added_jars,
             options,
             plugins: [parts.external, named].concat(),
@@ -262,9 +291,17 @@ impl Process {
             ..Broker::default()
         };
         Ok(Broker {
-            unit: describe_unit(unit, shown, &broker, &directory),
+            unit: super::unit::describe(unit, shown, &broker, self.umask()),
             ..broker
         })
+    }
+
+    /// Returns the umask in octal; `None` before Linux 4.7.
+    fn umask(&self) -> Option<String> {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.pid)).ok()?;
+        status
+            .lines()
+            .find_map(|line| Some(line.strip_prefix("Umask:")?.trim().to_owned()))
     }
 
     /// Returns the file that receives stdout, and whether it was opened for appending.
@@ -273,7 +310,7 @@ impl Process {
         let info = fs::read_to_string(format!("/proc/{}/fdinfo/1", self.pid)).ok()?;
         let flags =
             u32::from_str_radix(info.lines().find_map(|it| it.strip_prefix("flags:"))?.trim(), 8).ok()?;
-        Some((path, flags & rustix::fs::OFlags::APPEND.bits() != 0))
+        Some((path, flags & OFlags::APPEND.bits() != 0))
     }
 
     /// Reads the files that the broker names. A word that only looks like a path is skipped.
@@ -286,7 +323,13 @@ impl Process {
             )
         };
         let mut paths = &references::stores(settings) | &references::paths(environment::inputs(broker));
-        paths.extend(broker.plugins.iter().flat_map(|entry| expand(entry)));
+        paths.extend(
+            broker
+                .plugins
+                .iter()
+                .flat_map(|entry| expand(entry))
+                .chain(environment::jaas(broker)),
+        );
         let mut files = read(paths);
         let resolved = references::resolve(settings, &broker.variables, &files);
         let jaas = environment::jaas(broker)
@@ -306,36 +349,28 @@ impl Process {
     }
 }
 
-fn describe_unit(name: &str, shown: &systemctl::Properties, broker: &Broker, directory: &Path) -> Unit {
-    let has_drop_in = drop_in(name, DROP_IN).exists();
-    let has_user = shown.get("User") == broker.account.user;
-    let has_limit = shown
-        .get("LimitNOFILE")
-        .parse()
-        .ok()
-        .is_none_or(|limit: u64| limit >= broker.file_limit);
-    let has_directory = Path::new("/")
-        .join(shown.get("WorkingDirectory"))
-        .canonicalize()
-        .is_ok_and(|it| it == directory);
-    let directives = [
-        (has_user, "User", broker.account.user.clone()),
-        (has_user, "Group", broker.account.group.clone()),
-        (has_limit, "LimitNOFILE", broker.file_limit.to_string()),
-        (has_directory, "WorkingDirectory", directory.display().to_string()),
-    ];
-    // An earlier drop-in may be the source of a value, and will be replaced.
-    let lacking = directives
-        .into_iter()
-        .filter(|(is_set, ..)| has_drop_in || !is_set);
-    let mut variables = shown.variables();
-    variables.retain(|name, _| broker.variables.contains_key(name));
-    Unit {
-        name: name.to_owned(),
-        has_drop_in,
-        variables,
-        directives: lacking.map(|(_, key, value)| (key.to_owned(), value)).collect(),
+/// Reads the file that a broker ran with before the migration, with its permissions and its overrides.
+pub(super) fn own_config(broker: &Broker) -> anyhow::Result<Vec<u8>> {
+    let _user = broker.account.require()?.act()?;
+    let content =
+        open_handle(CWD, &broker.config, OFlags::empty()).and_then(|it| read_regular(&it, FILE_BYTES_MAX));
+    Ok(with_overrides(
+        content.map_err(FileError::at(&broker.config, "read"))?,
+        &broker.overrides,
+    ))
+}
+
+fn with_overrides(mut config: Vec<u8>, overrides: &[(String, String)]) -> Vec<u8> {
+    if !overrides.is_empty() {
+        config.extend(
+            format!(
+                "\n\n# From --override.\n{}",
+                encode(&overrides.iter().cloned().collect())
+            )
+            .bytes(),
+        );
     }
+    config
 }
 
 fn strings(pid: u32, name: &str) -> std::io::Result<Vec<String>> {

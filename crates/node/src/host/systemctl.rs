@@ -64,22 +64,35 @@ impl Properties {
     /// Returns the variables that the operator has set. A value that is parsed incorrectly differs from that of the
     /// process, which the node's own file then repeats.
     pub(super) fn variables(&self) -> Variables {
-        let mut assignments = shlex::split(self.get("Environment")).unwrap_or_default();
+        // Old releases of systemd quote no value, and have the name in the singular.
+        let words = shlex::split(self.get("Environment")).unwrap_or_default();
+        let groups = words.chunk_by(|_, next| next.starts_with('-') || !next.contains('='));
         let files = self
             .all("EnvironmentFiles")
+            .chain(self.all("EnvironmentFile"))
             .filter_map(|it| Some(it.rsplit_once(" (")?.0));
-        for text in files
+        let mut variables = assignments(groups.map(|it| it.join(" ")));
+        let texts = files
             .filter(|path| !path.starts_with(VARIABLES_PREFIX))
-            .flat_map(fs::read_to_string)
-        {
-            assignments.extend(
-                text.lines()
-                    .filter_map(|line| Some(shlex::split(line)?.join(" "))),
-            );
-        }
-        let pairs = assignments.iter().filter_map(|it| it.split_once('='));
-        pairs
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .collect()
+            .flat_map(fs::read_to_string);
+        variables.extend(texts.flat_map(|text| parse_environment_file(&text)));
+        variables
     }
+}
+
+pub(super) fn parse_environment_file(text: &str) -> Variables {
+    assignments(
+        text.replace("\\\n", "")
+            .lines()
+            .filter_map(|line| Some(shlex::split(line)?.join(" "))),
+    )
+}
+
+/// Parses texts of the form `NAME=VALUE`, and skips any others.
+pub(super) fn assignments(texts: impl IntoIterator<Item = String>) -> Variables {
+    let pair = |text: String| {
+        text.split_once('=')
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+    };
+    texts.into_iter().filter_map(pair).collect()
 }

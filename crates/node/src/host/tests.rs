@@ -30,6 +30,7 @@ fn broker(unit: &[(&str, &str)], exported: &[(&str, &str)], options: &str) -> De
             .map(str::to_owned)
             .collect(),
         variables: all,
+        start_script: Some("/k/bin/kafka-server-start.sh".into()),
         unit: Unit {
             variables: variables(unit),
             ..Unit::default()
@@ -98,7 +99,7 @@ fn only_what_the_old_scripts_supplied_is_written() {
             "KAFKA_LOG4J_OPTS",
             "-Dkafka.logs.dir=/k/bin/../logs -Dlog4j.configuration=file:/k/log4j.properties",
         )],
-        "-server -XX:+UseG1GC -Xlog:gc*:file=/k/gc.log -Dcom.sun.management.jmxremote \
+        "-server -XX:+UseG1GC -Xlog:gc*:file=/k/kafkaServer-gc.log -Dcom.sun.management.jmxremote \
          -Dcom.sun.management.jmxremote.port=9990 -Dcom.sun.management.jmxremote.rmi.port=9990",
     );
     let (variables, drop_in) = render(&definition, "/usr/bin/java").unwrap();
@@ -142,6 +143,33 @@ fn options_of_java_8_are_removed_only_for_another_java() {
         ["JAVA_HOME=/jvm/17", "KAFKA_JVM_PERFORMANCE_OPTS=-Xss1m"]
     );
     assert_eq!(render(&definition, "/usr/bin/java").unwrap().0, [""; 0]);
+}
+
+#[test]
+fn later_edit_of_the_unit_replaces_the_recorded_options() {
+    let old = broker(&[("KAFKA_OPTS", AGENT)], &[("KAFKA_HEAP_OPTS", "-Xmx1G")], "").broker;
+    let unit = variables(&[("KAFKA_OPTS", JAAS), ("KAFKA_HEAP_OPTS", "-Xmx2G")]);
+    assert_eq!(
+        environment::of_broker(&environment::updated(&old, unit.clone())),
+        unit
+    );
+}
+
+#[test]
+fn later_edit_of_the_unit_keeps_the_options_of_a_wrapper() {
+    let mut old = broker(
+        &[],
+        &[("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas.conf")],
+        "",
+    )
+    .broker;
+    old.directory = "/etc/kafka".into();
+    let new = environment::updated(&old, variables(&[("KAFKA_OPTS", "-Da=b")]));
+    assert_eq!(
+        environment::of_broker(&new)["KAFKA_OPTS"],
+        format!("-Da=b {JAAS}")
+    );
+    assert!(environment::is_input(&new, "/etc/kafka/jaas.conf".as_ref()));
 }
 
 #[test]
@@ -247,7 +275,15 @@ fn ledger_restores_files_and_links_but_keeps_later_edits() {
         .for_each(|name| fs::write(path(name), "old").unwrap());
     fs::set_permissions(path("unit"), fs::Permissions::from_mode(0o640)).unwrap();
     symlink("unit", path("link")).unwrap();
-    let edit = |name| File::edit_of(&path("unit"), path(name), "new".to_owned()).unwrap();
+    let edit = |name| {
+        File::edit_of(
+            &path("unit"),
+            path(name),
+            "new".to_owned(),
+            "\nremoved".to_owned(),
+        )
+        .unwrap()
+    };
     let files = [
         edit("link"),
         edit("unit"),
@@ -269,7 +305,7 @@ fn ledger_restores_files_and_links_but_keeps_later_edits() {
     assert_eq!(names, ["later", "link", "unit"]);
     assert_eq!(
         ["later", "unit"].map(|name| fs::read_to_string(path(name)).unwrap()),
-        ["edited", "old"]
+        ["edited\nremoved", "old"]
     );
     assert!(path("link").is_symlink() && path("unit").metadata().unwrap().mode() & 0o777 == 0o640);
 }

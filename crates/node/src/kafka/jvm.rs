@@ -31,10 +31,12 @@ pub const DEFAULT_TUNING: [&str; 7] = [
 ];
 /// Parts of the options that a migration makes obsolete, or whose loss shows in the log files or in a failed start.
 #[rustfmt::skip]
-const NOT_COMPARED: [&str; 12] = [
-    "-Dzookeeper.", "-Djute.", "-Djava.security.auth.login.config", "-Dlog4j", "-Xlog", "-Xshare", "CMS", "ConcMarkSweep",
-    "ParNew", "PermSize", "-XX:+Print", "-XX:+UseCompressedOops",
+const NOT_COMPARED: [&str; 7] = [
+    "-Dzookeeper.", "-Djute.", "-Djava.security.auth.login.config", "-Dlog4j", "-Xlog", "-Xshare", "-XX:+UseCompressedOops",
 ];
+/// Parts of the `-XX` options of Java 8 that Java 17 rejects.
+#[rustfmt::skip]
+pub(crate) const REMOVED: [&str; 7] = ["CMS", "ConcMarkSweep", "ParNew", "PermSize", "GCLog", "+Print", "-Print"];
 /// The option that a node gets in Compose, until a rollback restores its original definition.
 pub const NO_DNS_CACHE: &str = "-Dsun.net.inetaddr.ttl=0";
 pub(crate) const AGENTS: [&str; 3] = ["-javaagent:", "-agentpath:", "-agentlib:"];
@@ -144,6 +146,7 @@ impl Jvm {
                 .any(|it| option.starts_with(it))
                 && !NOT_COMPARED
                     .iter()
+                    .chain(&REMOVED)
                     .any(|part| option.split('=').take(1).any(|name| name.contains(part)))
         };
         let [mut was, now] = [self, next].map(|jvm| {

@@ -150,7 +150,7 @@ impl NodeProcess {
 
 /// Reads the configuration file of the process `pid` with the permissions of that process. Without one, it reads a
 /// file of this host. Config providers are not resolved.
-pub(crate) fn read_config(pid: Option<u32>, path: &Path) -> anyhow::Result<Properties> {
+pub(super) fn read_config(pid: Option<u32>, path: &Path) -> anyhow::Result<Properties> {
     let content = match pid {
         Some(pid) => read_as(pid, path, CONFIG_BYTES_MAX),
         None => open_handle(CWD, path, OFlags::empty()).and_then(|it| read_regular(&it, CONFIG_BYTES_MAX)),
@@ -172,7 +172,7 @@ pub(crate) fn read_as(pid: u32, path: &Path, bytes_max: u64) -> io::Result<Vec<u
     read_regular(&open_handle(base, relative, OFlags::empty())?, bytes_max)
 }
 
-fn read_regular(handle: &File, bytes_max: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn read_regular(handle: &File, bytes_max: u64) -> io::Result<Vec<u8>> {
     let (file, mut content) = (handle.metadata()?, Vec::new());
     if !file.is_file() || file.len() > bytes_max {
         return Err(io::Error::other(format!(

@@ -57,11 +57,11 @@ impl Connection {
             guard: None,
             is_lost: false,
         };
-        match connection.become_root().and_then(|()| connection.install()) {
-            Ok(()) => Ok(connection),
-            // The first error is the cause.
-            Err(error) => Err(error).inspect_err(|_| drop(connection.close())),
+        if let Err(error) = connection.become_root().and_then(|()| connection.install()) {
+            connection.close();
+            return Err(error);
         }
+        Ok(connection)
     }
 
     pub(super) fn program(&self) -> Command {
@@ -84,7 +84,17 @@ impl Connection {
         !self.is_lost
     }
 
-    pub(super) fn close(mut self) -> anyhow::Result<()> {
+    pub(super) fn close(mut self) {
+        if let Err(error) = self.clean_up() {
+            tracing::warn!(
+                host = self.remote.name,
+                error = error_message(&error),
+                "Failed to remove the temporary copy of kraft-bridge"
+            );
+        }
+    }
+
+    fn clean_up(&mut self) -> anyhow::Result<()> {
         match (self.guard.take(), &self.copy) {
             (Some(guard), _) => drop(wait(guard, CLOSE_TIMEOUT)?),
             (None, Some(copy)) => drop(self.script(&format!("rm -rf {copy}"), io::empty())?),

@@ -18,7 +18,6 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use itertools::Itertools;
 use kraft_bridge_node::host::{HostRequest, HostTask};
-use kraft_bridge_terminal::error_message;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -26,7 +25,7 @@ pub(crate) use self::ansible::list_hosts;
 use self::connection::Connection;
 use crate::Exchange;
 use crate::hook::Hosts;
-use crate::process::{concurrently, wait};
+use crate::process::{on_threads, wait};
 
 /// The timeout of the commands that have no `--hook-timeout`.
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(10);
@@ -47,15 +46,9 @@ pub struct Remote {
 /// connection ends in any other way.
 pub fn disconnect() {
     let slots = Vec::from_iter(std::mem::take(&mut *CONNECTIONS.lock()).into_values());
-    let results = concurrently(&slots, |slot| {
-        slot.lock().take().map_or(Ok(()), Connection::close)
+    on_threads(usize::MAX, &slots, |slot| {
+        slot.lock().take().map(Connection::close)
     });
-    for error in results.into_iter().filter_map(Result::err) {
-        tracing::warn!(
-            error = error_message(&error),
-            "Failed to remove the temporary copy of kraft-bridge"
-        );
-    }
 }
 
 impl Remote {
@@ -102,10 +95,10 @@ impl Remote {
                 .lock()
                 .as_mut()
                 .is_some_and(|it| it.id == id && it.responds());
-            if is_intact || !may_repeat {
-                Err(error)
-            } else {
-                run(self.program(&slot)?.0)
+            match (is_intact, may_repeat) {
+                (true, _) => Err(error),
+                (false, true) => run(self.program(&slot)?.0),
+                (false, false) => Err(error.context(format!("the connection to {} was lost", self.name))),
             }
         })
     }

@@ -66,16 +66,7 @@ impl Discovery {
             }
         }
         for (id, (remote, host)) in new {
-            let others = self.fleet.controllers.values().filter(|it| it.remote == remote);
-            let offsets = Vec::from_iter(others.map(|it| it.port_offset));
-            let unit = if offsets.is_empty() {
-                format!("{UNIT}.service")
-            } else {
-                format!("{UNIT}-{id}.service")
-            };
-            let port_offset = self
-                .port_offset(manifest, &offsets)
-                .context("no ports are free for a controller's agents")?;
+            let (unit, port_offset) = self.unit(manifest, id, &remote)?;
             self.fleet.controllers.insert(
                 id,
                 ControllerHost {
@@ -87,6 +78,38 @@ impl Discovery {
             );
         }
         Ok(())
+    }
+
+    /// Returns the unit and the port offset that a controller has on a host, or else ones that no other has there.
+    fn unit(&self, manifest: &Manifest, id: NodeId, remote: &Remote) -> anyhow::Result<(String, u16)> {
+        let installed = self
+            .hosts
+            .get(remote)
+            .into_iter()
+            .flatten()
+            .flat_map(|it| &it.controllers);
+        if let Some(own) = installed
+            .clone()
+            .find(|it| it.id == (manifest.cluster_id.clone(), id))
+        {
+            return Ok((own.unit.clone(), own.port_offset));
+        }
+        let planned = self.fleet.controllers.values().filter(|it| it.remote == *remote);
+        let offsets = Vec::from_iter(
+            planned
+                .map(|it| it.port_offset)
+                .chain(installed.map(|it| it.port_offset)),
+        );
+        let unit = if offsets.is_empty() {
+            format!("{UNIT}.service")
+        } else {
+            format!("{UNIT}-{id}.service")
+        };
+        Ok((
+            unit,
+            self.port_offset(manifest, &offsets)
+                .context("no ports are free for a controller's agents")?,
+        ))
     }
 
     /// Returns an offset that is free on all hosts, so that one scrape configuration serves all controllers.

@@ -86,7 +86,8 @@ impl Fleet {
             ),
             _ => Software::Release(self.archive(plan, program)?.clone()),
         };
-        let (broker, config) = (broker.process.clone(), Content(read(&config)?));
+        let (mut broker, config) = (broker.process.clone(), Content(read(&config)?));
+        broker.peers = plan.manifest.brokers().map(|it| it.host.clone()).collect();
         Ok(Definition {
             id: node.id,
             unit,

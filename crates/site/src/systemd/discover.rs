@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
-use kraft_bridge_node::host::{Locate, Survey, Surveyed, SurveyedBroker};
+use kraft_bridge_node::host::{Locate, ReadConfig, Survey, Surveyed, SurveyedBroker};
 use kraft_bridge_plan::Host;
 use kraft_bridge_protocol::{NodeId, properties};
 use kraft_bridge_terminal::error_message;
 use serde::{Deserialize, Serialize};
 
-use super::Fleet;
+use super::{Fleet, config_of};
+use crate::files::update;
 use crate::process::concurrently;
 use crate::remote::{Remote, TIMEOUT, list_hosts};
 
@@ -29,6 +30,19 @@ pub enum Access {
         /// The pattern that selects the hosts.
         pattern: String,
     },
+}
+
+impl Access {
+    /// Returns a destination with the user of the first named one, if that has a user.
+    pub(super) fn with_user(&self, destination: &str) -> String {
+        let first = match self {
+            Access::Ssh(names) if !destination.starts_with("ssh://") => names.first(),
+            _ => None,
+        };
+        let host = destination.rsplit('@').next().unwrap_or(destination);
+        let user = first.and_then(|it| it.trim_start_matches("ssh://").rsplit_once('@'));
+        user.map_or(destination.to_owned(), |(user, _)| format!("{user}@{host}"))
+    }
 }
 
 /// A search for hosts, which adds them to a fleet.
@@ -79,7 +93,7 @@ impl Discovery {
         let clusters = Vec::from_iter(found(&self.hosts).unique_by(|(_, broker)| cluster_of(broker)));
         ensure!(
             !clusters.is_empty(),
-            "no Kafka broker was found{}",
+            "no broker could be read:{}",
             self.problems(None)
         );
         ensure!(
@@ -90,7 +104,12 @@ impl Discovery {
                 .map(|(remote, broker)| format!("broker {} on {}", broker.id, remote.name))
                 .join(", ")
         );
-        self.add(|_| true)
+        let cluster = cluster_of(clusters[0].1);
+        self.add(|_| true)?;
+        // During a migration, ZooKeeper does not list all brokers.
+        let peers = self.fleet.brokers().flat_map(|(_, broker)| &broker.peers);
+        self.survey(peers.filter_map(|host| self.by_name(host)).collect());
+        self.add(|broker| cluster_of(broker) == cluster)
     }
 
     /// Adds the running brokers of a cluster on the surveyed hosts, and on the advertised hosts in `registered`.
@@ -132,6 +151,26 @@ impl Discovery {
         Ok(())
     }
 
+    /// Copies the files of the stopped brokers that still have their own, and returns those brokers.
+    /// It skips a file that cannot be read, like a lost host.
+    pub fn read_stopped(&self) -> anyhow::Result<Vec<NodeId>> {
+        let mut read = Vec::new();
+        for (id, host) in self
+            .fleet
+            .brokers
+            .iter()
+            .filter(|(id, _)| !self.running.contains(id))
+        {
+            if let Some(Ok(_)) = self.hosts.get(&host.remote)
+                && let Ok(Some(config)) = host.remote.run(ReadConfig(host.process.clone().into()), TIMEOUT)
+            {
+                update(&config_of(&self.directory, *id), &config.0)?;
+                read.push(*id);
+            }
+        }
+        Ok(read)
+    }
+
     /// Returns the host that has a name or an address. It is surveyed, which may have failed.
     pub(super) fn locate(&mut self, host: &str) -> anyhow::Result<Remote> {
         let reached = Vec::from_iter(
@@ -140,13 +179,11 @@ impl Discovery {
                 .filter(|(_, it)| it.is_ok())
                 .map(|(remote, _)| remote),
         );
-        let results = concurrently(&reached, |remote| {
-            remote.run(Locate([host.to_owned()].into()), TIMEOUT)
-        });
+        let results = concurrently(&reached, |remote| remote.run(Locate(host.to_owned()), TIMEOUT));
         let owners = reached
             .into_iter()
             .zip(results)
-            .filter(|(_, names)| names.as_ref().is_ok_and(|it| !it.is_empty()));
+            .filter(|(_, is_own)| matches!(is_own, Ok(true)));
         let owner = owners.map(|(remote, _)| remote).exactly_one().ok();
         let named = self.hosts.keys().find(|remote| remote.name == host);
         let remote = owner.or(named).cloned().or(self.by_name(host));
@@ -157,12 +194,9 @@ impl Discovery {
     }
 
     fn by_name(&self, host: &str) -> Option<Remote> {
-        let Access::Ssh(names) = &self.fleet.access else {
-            return None;
-        };
-        let user = names.first()?.trim_start_matches("ssh://").rsplit_once('@');
-        Some(Remote {
-            name: user.map_or(host.to_owned(), |(user, _)| format!("{user}@{host}")),
+        let access = &self.fleet.access;
+        matches!(access, Access::Ssh(_)).then(|| Remote {
+            name: access.with_user(host),
             inventory: None,
         })
     }
@@ -185,7 +219,8 @@ impl Discovery {
             .filter(|(_, broker)| is_member(broker))
             .sorted_by_key(|(_, it)| it.id);
         for same in members.as_slice().chunk_by(|one, other| one.1.id == other.1.id) {
-            let (remote, broker) = same[0];
+            let known = self.fleet.brokers.get(&same[0].1.id).map(|it| &it.remote);
+            let (remote, broker) = *same.iter().find(|it| Some(it.0) == known).unwrap_or(&same[0]);
             // One host can have several names.
             if let Some((other, _)) = same.iter().find(|(_, it)| it.config != broker.config) {
                 bail!(

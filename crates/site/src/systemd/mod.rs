@@ -87,15 +87,24 @@ impl Fleet {
         Ok(update(&directory.join(FLEET), &serde_json::to_vec_pretty(self)?)?)
     }
 
-    /// Replaces the named hosts. The nodes follow an inventory that has moved.
-    pub fn set_access(&mut self, access: Access) {
+    /// Replaces the named hosts. All nodes follow an inventory that has moved, or a user that has changed.
+    ///
+    /// # Errors
+    ///
+    /// Fails for a change between SSH and Ansible, which have different names for a host.
+    pub fn set_access(&mut self, access: Access) -> anyhow::Result<()> {
         let remotes = self.brokers.values_mut().map(|it| &mut it.remote);
         for remote in remotes.chain(self.controllers.values_mut().map(|it| &mut it.remote)) {
-            if let (Some(old), Access::Ansible { inventory, .. }) = (&mut remote.inventory, &access) {
-                old.clone_from(inventory);
+            match (&mut remote.inventory, &access) {
+                (Some(old), Access::Ansible { inventory, .. }) => old.clone_from(inventory),
+                (None, Access::Ssh(_)) => remote.name = access.with_user(&remote.name),
+                _ => anyhow::bail!(
+                    "a refresh cannot change between --ssh and --ansible; create a new plan, which adopts the migration"
+                ),
             }
         }
         self.access = access;
+        Ok(())
     }
 
     /// Adds archives, each of which replaces any other of its release line.

@@ -13,9 +13,11 @@ use kraft_bridge_protocol::text::{Escaped, short_list};
 use kraft_bridge_terminal::error_message;
 use serde::Serialize;
 
-use super::{Fleet, open};
+use super::{BrokerHost, Fleet, open};
 use crate::process::concurrently;
 use crate::remote::TIMEOUT;
+
+type Launch<'a> = (&'a Node, Program, Stage);
 
 /// The paths that were or will be written on each host, and the users that are created there.
 #[derive(Debug, Default, Serialize)]
@@ -31,49 +33,85 @@ struct Changes {
 impl Fleet {
     /// Reports what would keep a node from being installed or started in any stage. Changes nothing.
     pub fn preflight(&self, plan: &Plan) -> (Vec<Finding>, HostChanges) {
-        let (nodes, mut changes) = (&plan.manifest.nodes, HostChanges::default());
-        let checked = concurrently(nodes, |node| {
-            self.check(plan, node, &plan.manifest.programs(node), TIMEOUT)
+        let launches = plan.manifest.nodes.iter().flat_map(|node| {
+            plan.manifest
+                .programs(node)
+                .into_iter()
+                .map(move |(program, stage)| (node, program, stage))
         });
+        let mut changes = HostChanges::default();
         let mut findings = Vec::from_iter(self.added_jars());
-        for (node, result) in nodes.iter().zip(checked) {
-            let host = self
-                .place(plan, node)
-                .map_or(node.host.to_string(), |(remote, _)| remote.name.clone());
-            let failed = |error| {
-                vec![Readiness {
-                    problem: Some(error_message(&error)),
-                    ..Readiness::default()
-                }]
-            };
-            for readiness in result.unwrap_or_else(failed) {
-                findings.extend(
-                    readiness
-                        .problem
-                        .map(|problem| Code::HostNotReady.at(&host, problem)),
-                );
-                changes.add(&host, readiness.paths, readiness.new_user);
-            }
+        for BrokerHost { remote, process, .. } in self.brokers.values() {
+            findings.extend(
+                process
+                    .unit
+                    .doubts
+                    .iter()
+                    .map(|it| Code::UnitNeedsReview.at(&remote.name, format!("{}: {it}", process.unit.name))),
+            );
+        }
+        for (host, _, readiness) in self.check(plan, launches, TIMEOUT) {
+            findings.extend(
+                readiness
+                    .problem
+                    .map(|problem| Code::HostNotReady.at(&host, problem)),
+            );
+            changes.add(&host, readiness.paths, readiness.new_user);
         }
         (findings.into_iter().sorted().dedup().collect(), changes)
     }
 
-    /// Checks the programs of one node in one round trip.
-    pub(super) fn check(
+    /// Checks launches, in one round trip to each host. Returns each with the name of its host.
+    pub(super) fn check<'a>(
         &self,
         plan: &Plan,
-        node: &Node,
-        programs: &[(Program, Stage)],
+        launches: impl Iterator<Item = Launch<'a>>,
+        timeout: Duration,
+    ) -> Vec<(String, Launch<'a>, Readiness)> {
+        let mut hosts = BTreeMap::<_, Vec<_>>::new();
+        for launch @ (node, ..) in launches {
+            let name = self
+                .place(plan, node)
+                .map_or(node.host.to_string(), |(remote, _)| remote.name.clone());
+            hosts.entry(name).or_default().push(launch);
+        }
+        let results = concurrently(&Vec::from_iter(hosts.values()), |launches| {
+            self.check_host(plan, launches, timeout)
+        });
+        let checked = hosts
+            .into_iter()
+            .zip(results)
+            .flat_map(|((host, launches), result)| {
+                let failed = |error| {
+                    vec![Readiness {
+                        problem: Some(error_message(&error)),
+                        ..Readiness::default()
+                    }]
+                };
+                launches
+                    .into_iter()
+                    .zip(result.unwrap_or_else(failed))
+                    .map(move |(launch, it)| (host.clone(), launch, it))
+            });
+        checked.collect()
+    }
+
+    fn check_host(
+        &self,
+        plan: &Plan,
+        launches: &[Launch<'_>],
         timeout: Duration,
     ) -> anyhow::Result<Vec<Readiness>> {
-        let definitions = programs
+        let definitions = launches
             .iter()
-            .map(|(program, stage)| self.definition(plan, node, *program, *stage));
-        let definitions: Vec<_> = definitions.try_collect()?;
-        let mut results = self
-            .place(plan, node)?
-            .0
-            .run(Check(definitions.clone()), timeout)?;
+            .map(|(node, program, stage)| self.definition(plan, node, *program, *stage));
+        let (definitions, (remote, _)): (Vec<_>, _) =
+            (definitions.try_collect()?, self.place(plan, launches[0].0)?);
+        let mut results = remote.run(Check(definitions.clone()), timeout)?;
+        anyhow::ensure!(
+            results.len() == launches.len(),
+            "the output of the task is incomplete"
+        );
         for (definition, readiness) in definitions.iter().zip(&mut results) {
             if let (Software::Release(archive), true) = (&definition.software, readiness.lacks_software)
                 && let Err(error) = open(archive)

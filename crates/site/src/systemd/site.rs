@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_node::host::{Content, Finish, Install, Readiness, Role, Software, Start};
@@ -35,42 +35,24 @@ impl<'a> Systemd<'a> {
         }
     }
 
-    /// Checks all services, with one task for each node. Fails unless all are ready.
+    /// Checks the services, and fails unless all are ready.
     fn require_ready(
         &self,
         services: &[&Service<'_>],
     ) -> anyhow::Result<BTreeMap<(NodeId, Program), Readiness>> {
-        let (nodes, mut all) = (
-            Vec::from_iter(services.iter().map(|it| it.node).unique_by(|it| it.id)),
-            BTreeMap::new(),
-        );
-        let results = concurrently(&nodes, |node| {
-            let programs = Vec::from_iter(
-                services
-                    .iter()
-                    .filter(|it| it.node == *node)
-                    .map(|it| (it.program, it.stage)),
-            );
-            let checked = self
-                .fleet
-                .check(self.hosts.plan, node, &programs, self.hosts.supervisor.timeout);
-            let checked = checked.with_context(|| title(node))?;
-            if let Some(problem) = checked.iter().find_map(|it| it.problem.as_ref()) {
-                bail!("{}: {problem}", title(node));
-            }
-            Ok(programs
-                .into_iter()
-                .map(|(program, _)| (node.id, program))
-                .zip(checked)
-                .collect_vec())
-        });
-        require_all(
-            results
-                .into_iter()
-                .map_ok(|checked| all.extend(checked))
-                .collect(),
-        )
-        .map(|()| all)
+        let launches = services.iter().map(|it| (it.node, it.program, it.stage));
+        let checked = self
+            .fleet
+            .check(self.hosts.plan, launches, self.hosts.supervisor.timeout);
+        let problems = checked
+            .iter()
+            .filter_map(|(host, _, it)| Some(format!("{host}: {}", it.problem.as_ref()?)));
+        let problems = problems.unique().join("\n");
+        ensure!(problems.is_empty(), problems);
+        Ok(checked
+            .into_iter()
+            .map(|(_, (node, program, _), it)| ((node.id, program), it))
+            .collect())
     }
 
     fn install_one(&self, service: &Service<'_>, lacks_software: bool) -> anyhow::Result<()> {

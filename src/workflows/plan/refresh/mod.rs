@@ -74,6 +74,9 @@ pub(crate) fn refresh_plan(
         accepted: [&plan.manifest.accepted[..], &request.accepted].concat(),
         ..Changes::default()
     };
+    if changes.files.is_empty() && request.removed.is_empty() {
+        changes.files = hosts.edited_files(&plan)?;
+    }
     let mut reader = Reader {
         plan: &plan,
         draft: &old,

@@ -253,7 +253,8 @@ impl Reader<'_, '_> {
             manifest: draft.manifest.clone(),
             view: draft.view.clone(),
         };
-        // Without containers, the link has no target.
+        // At most one of the links has a target.
+        std::os::unix::fs::symlink(self.plan.hosts(), copy.hosts())?;
         std::os::unix::fs::symlink(self.plan.containers(), copy.containers())?;
         Ok((directory, copy))
     }

@@ -6,8 +6,7 @@
     # An INI inventory can give the ids as a list, a number or a string.
     kraft_bridge_has_id: "{{ kraft_bridge_node.id | string in kraft_bridge_node_ids | default([]) | string | regex_findall('[0-9]+') }}"
     kraft_bridge_match: >-
-      {{ {
-      'index': kraft_bridge_index,
+      {{ {'index': kraft_bridge_index,
       'host': inventory_hostname,
       'has_id': kraft_bridge_has_id | bool,
       'user': kraft_bridge_user | string,
@@ -19,8 +18,7 @@
       'stop_command': kraft_bridge_stop_command | default('', true) | string,
       'check_command': kraft_bridge_check_command | default('', true) | string,
       'release_check_command': kraft_bridge_release_check_command | default('', true) | string,
-      'binary': kraft_bridge_binary if kraft_bridge_node.program == 'kraft-bridge' and kraft_bridge_install_binary | bool else none,
-      } }}
+      'binary': kraft_bridge_binary if kraft_bridge_node.program == 'kraft-bridge' and kraft_bridge_install_binary | bool else none} }}
   when: kraft_bridge_has_id | bool or kraft_bridge_node.host in [inventory_hostname, ansible_host | default('')]
   loop: "{{ kraft_bridge_nodes }}"
   loop_control:

@@ -19,7 +19,22 @@ struct Fault {
     expected: &'static str,
 }
 
-const FAULTS: [Fault; 4] = [
+const FAULTS: [Fault; 7] = [
+    Fault {
+        cause: "mv /opt/kafka /opt/moved && mkdir /opt/kafka && ln -s /opt/moved/config /opt/kafka",
+        repair: "rm -r /opt/kafka && mv /opt/moved /opt/kafka",
+        expected: "the old release was moved",
+    },
+    Fault {
+        cause: "mkdir /var/log/kafka-controller",
+        repair: "rmdir /var/log/kafka-controller",
+        expected: "cannot write /var/log/kafka-controller",
+    },
+    Fault {
+        cause: r"printf '[Service]\nExecStartPre=/bin/echo zookeeper\n' >>/etc/systemd/system/kafka.service",
+        repair: "sed -i '$d' /etc/systemd/system/kafka.service && systemctl daemon-reload",
+        expected: "[unit-needs-review]",
+    },
     Fault {
         cause: "mv /etc/sudoers.d/admin /root",
         repair: "mv /root/admin /etc/sudoers.d",

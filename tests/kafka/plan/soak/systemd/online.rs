@@ -40,6 +40,8 @@ fn online_migration_over_ssh_ends_on_ordinary_hosts() {
     cluster.reboot(PUPPET);
     cluster.wait_for_brokers();
     cluster.assert_all_nodes_run();
+    std::fs::remove_dir_all(cluster.dir.join("plan")).unwrap();
+    assert_contains(&cluster.kraft_bridge(&plan), "adopted the migration");
 
     cluster.assert_lists_files(&cluster.kraft_bridge(&format!("{APPLY} --yes")));
     assert_settings_kept(&cluster, &brokers, KAFKA_NEWEST);
