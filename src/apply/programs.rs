@@ -7,7 +7,7 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, accept};
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::sequencer::{Launch, Programs};
-use kraft_bridge_plan::{Node, RunningConfig};
+use kraft_bridge_plan::{Method, Node, RunningConfig};
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Driver, plain_text};
@@ -40,7 +40,10 @@ impl Driver<'_> {
     /// and what the executor cannot check.
     pub(super) fn check_programs(&mut self, programs: &Programs) -> anyhow::Result<()> {
         let position = self.position()?;
-        let is_last_chance = position.is_at_confirmation || position.revert.is_some_and(|it| it.has_written);
+        // With `--yes`, this run's check just before the outage still applies, and another would prolong it.
+        let is_in_outage = self.plan.manifest.method == Method::Offline && self.options.is_confirmed;
+        let is_last_chance = (position.is_at_confirmation && !is_in_outage)
+            || position.revert.is_some_and(|it| it.has_written);
         let mut findings = self.site.findings(is_last_chance)?;
         accept(&mut findings, &self.plan.manifest.accepted);
         // Plans have saved the site's findings under this name.
