@@ -8,8 +8,8 @@ use kraft_bridge_files::atomic_file::FileError;
 
 use super::ledger::{File, Ledger};
 use super::model::{UNITS, drop_in};
+use super::process::Process;
 use super::render::ZOOKEEPER_DROP_IN;
-use super::survey::Process;
 use super::systemctl::Properties;
 
 /// The directives through which one unit starts or stops another. `After=` alone has no such effect.

@@ -17,6 +17,7 @@ mod install;
 mod java;
 mod ledger;
 mod model;
+mod process;
 mod render;
 mod service;
 mod survey;

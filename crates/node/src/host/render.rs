@@ -11,7 +11,7 @@ use kraft_bridge_protocol::text::shell_quoted;
 use super::archive::START_SCRIPT;
 use super::environment;
 use super::ledger::{File, Kind};
-use super::model::{BRIDGE_HOME, DROP_IN, Definition, Role, Software, UNITS, drop_in};
+use super::model::{BRIDGE_HOME, Broker, DROP_IN, Definition, Role, Software, UNITS, drop_in};
 use crate::kafka::variables::Variables;
 
 pub(super) const HOLD_DROP_IN: &str = "zzz-kraft-stopped.conf";
@@ -68,10 +68,13 @@ pub(super) fn command(definition: &Definition, java: &Path) -> Vec<String> {
 }
 
 /// Returns the files that run `command`. The unit or the drop-in is the last, because it refers to the others.
+///
+/// Kafka's user may have chosen the variables. If the unit `has_root_commands`, only its start command gets them.
 pub(super) fn files(
     definition: &Definition,
     command: &[String],
     variables: &Variables,
+    has_root_commands: bool,
 ) -> anyhow::Result<Vec<File>> {
     let (path, mut variables) = (definition.environment_file(), variables.clone());
     let unit = match &definition.role {
@@ -83,8 +86,13 @@ pub(super) fn files(
                 own.get(name)
                     .is_none_or(|it| it.split_whitespace().ne(value.split_whitespace()))
             });
-            broker_drop_in(definition, command, &path, controllers)?
+            broker_drop_in(definition, command, controllers, has_root_commands)?
         }
+    };
+    let readers = if has_root_commands {
+        Kind::OfKafka
+    } else {
+        Kind::Secret
     };
     let mut files = vec![
         File::new(
@@ -92,7 +100,7 @@ pub(super) fn files(
             definition.config.0.clone(),
             Kind::OfKafka,
         ),
-        File::new(path, environment_file(&definition.unit, &variables), Kind::Secret),
+        File::new(path, environment_file(&definition.unit, &variables), readers),
     ];
     if let Software::Bridge(Some(jaas)) = &definition.software {
         files.push(File::new(
@@ -126,25 +134,27 @@ pub(super) fn wants(unit: &str, zookeeper: &BTreeSet<String>) -> File {
     File::new(drop_in(unit, ZOOKEEPER_DROP_IN), text, Kind::Public)
 }
 
+/// Wraps a broker's command in a shell if it must read its `variables` or redirect its output as Kafka's user.
+fn with_shell(broker: &Broker, command: &[String], variables: Option<&Path>) -> Vec<String> {
+    if variables.is_none() && broker.output.is_none() {
+        return command.to_vec();
+    }
+    let mut script = variables.map_or(String::new(), |it| format!("set -a; . {}; ", quoted(it)));
+    script += &format!("exec {}", command.iter().map(|it| shell_quoted(it)).join(" "));
+    // With `StandardOutput=`, root would open a path that Kafka's user controls.
+    if let Some((file, appends)) = &broker.output {
+        script += &format!(" {}{} 2>&1", if *appends { ">>" } else { ">" }, quoted(file));
+    }
+    vec!["/bin/sh".to_owned(), "-c".to_owned(), script]
+}
+
 fn broker_drop_in(
     definition: &Definition,
     command: &[String],
-    variables: &Path,
     controllers: &[String],
+    has_root_commands: bool,
 ) -> anyhow::Result<File> {
-    let broker = &definition.broker;
-    // With `StandardOutput=`, root would open a path that Kafka's user controls.
-    let redirected = broker.output.as_ref().map(|(file, appends)| {
-        let (command, operator) = (
-            command.iter().map(|it| shell_quoted(it)).join(" "),
-            if *appends { ">>" } else { ">" },
-        );
-        vec![
-            "/bin/sh".to_owned(),
-            "-c".to_owned(),
-            format!("exec {command} {operator}{} 2>&1", quoted(file)),
-        ]
-    });
+    let (broker, variables) = (&definition.broker, definition.environment_file());
     let mut text = match controllers {
         [] => String::new(),
         _ => format!(
@@ -152,11 +162,16 @@ fn broker_drop_in(
             controllers.join(" ")
         ),
     };
-    text += &format!(
-        "[Service]\nType=simple\nPIDFile=\nRemainAfterExit=no\nEnvironmentFile={}\nExecStart=\n",
-        variables.display()
-    );
-    text += &exec_start(redirected.as_deref().unwrap_or(command))?;
+    text += "[Service]\nType=simple\nPIDFile=\nRemainAfterExit=no\n";
+    if !has_root_commands {
+        text += &format!("EnvironmentFile={}\n", variables.display());
+    }
+    text += "ExecStart=\n";
+    text += &exec_start(&with_shell(
+        broker,
+        command,
+        has_root_commands.then_some(&variables),
+    ))?;
     for (key, value) in &broker.unit.directives {
         text += &directive(key, value)?;
     }
@@ -188,10 +203,14 @@ fn controller_unit(definition: &Definition, command: &[String], variables: &Path
     ))
 }
 
+/// Returns a file that systemd and a shell read alike.
 fn environment_file(unit: &str, variables: &Variables) -> String {
-    let lines = variables
-        .iter()
-        .map(|(name, value)| format!("{name}={}\n", double_quoted(value)));
+    let lines = variables.iter().map(|(name, value)| {
+        format!(
+            "{name}={}\n",
+            double_quoted(value).replace('$', "\\$").replace('`', "\\`")
+        )
+    });
     format!(
         "# These values take precedence over those in {unit}.\n{}",
         String::from_iter(lines)

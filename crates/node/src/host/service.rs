@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::{File, Ledger};
 use super::model::{Account, BRIDGE_HOME, Definition, Role, Software, UNITS, drop_in};
+use super::process::Process;
 use super::render::{HOLD_DROP_IN, ZOOKEEPER_DROP_IN};
-use super::survey::{Process, own_config};
+use super::survey::own_config;
 use super::systemctl::{Properties, systemctl};
 use super::{dependencies, environment, java, render, unit};
 use crate::kafka::variables::Variables;
@@ -85,7 +86,13 @@ impl Resolved {
             || !has_own_command
             || !is_original(definition)?
         {
-            files.extend(render::files(definition, &command, &variables)?);
+            let has_root_commands = definition.controller().is_none() && unit::has_root_commands(&shown);
+            files.extend(render::files(
+                definition,
+                &command,
+                &variables,
+                has_root_commands,
+            )?);
         }
         Ok(Resolved {
             java,

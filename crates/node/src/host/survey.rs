@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{Properties, View, log_dirs};
-use kraft_bridge_files::atomic_file::{FileError, list_names};
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_files::handle::open_handle;
 use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_protocol::{NodeId, properties};
@@ -19,19 +19,15 @@ use serde::{Deserialize, Serialize};
 use super::class_path::{ClassPath, expand, has_class};
 use super::ledger::Ledger;
 use super::model::{Account, Broker, Content, DROP_IN, KnownController, drop_in};
+use super::process::{FILE_BYTES_MAX, Process, listening_ports, strings};
 use super::{environment, systemctl};
 use crate::kafka::classes::required_classes;
 use crate::kafka::command_line::{is_main_class, parse};
 use crate::kafka::references::{self, Files};
 use crate::kafka::variables::option;
 use crate::kafka::{Settings, encode};
-use crate::task::process::{read_as, read_regular, user_of};
-use crate::task::{jvm, logs};
-
-/// The size limit of a file that is copied to the plan.
-const FILE_BYTES_MAX: u64 = 64 << 20;
-/// The state of a listening socket in `/proc/net/tcp`.
-const TCP_LISTEN: &str = "0A";
+use crate::task::jvm;
+use crate::task::process::{read_regular, user_of};
 
 /// Finds the brokers.
 #[derive(Serialize, Deserialize)]
@@ -73,13 +69,6 @@ pub struct SurveyedBroker {
     pub config: Content,
     /// The files that its settings and options name, and its plugins.
     pub files: BTreeMap<PathBuf, Content>,
-}
-
-/// A JVM.
-pub(super) struct Process {
-    pid: u32,
-    pub(super) arguments: Vec<String>,
-    pub(super) unit: Option<String>,
 }
 
 impl Survey {
@@ -135,25 +124,6 @@ impl ReadConfig {
 }
 
 impl Process {
-    pub(super) fn list() -> anyhow::Result<Vec<Process>> {
-        let names = list_names(Path::new("/proc")).context("cannot list /proc")?;
-        // A process may have exited since it was listed.
-        let read = |pid: u32| {
-            let arguments = strings(pid, "cmdline").ok()?;
-            let unit = logs::unit(&fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?);
-            Path::new(arguments.first()?)
-                .ends_with("java")
-                .then_some(Process { pid, arguments, unit })
-        };
-        Ok(names.iter().filter_map(|name| read(name.parse().ok()?)).collect())
-    }
-
-    pub(super) fn is_zookeeper(&self) -> bool {
-        self.arguments
-            .iter()
-            .any(|it| it.starts_with("org.apache.zookeeper.server."))
-    }
-
     /// Reads the process; `None` if it is not a broker.
     fn survey(&self, all: &[Process]) -> anyhow::Result<Option<SurveyedBroker>> {
         let Some((path, overrides)) = parse(&Vec::from_iter(self.arguments.iter().map(String::as_str)))
@@ -296,23 +266,6 @@ impl Process {
         })
     }
 
-    /// Returns the umask in octal; `None` before Linux 4.7.
-    fn umask(&self) -> Option<String> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.pid)).ok()?;
-        status
-            .lines()
-            .find_map(|line| Some(line.strip_prefix("Umask:")?.trim().to_owned()))
-    }
-
-    /// Returns the file that receives stdout, and whether it was opened for appending.
-    fn output(&self) -> Option<(PathBuf, bool)> {
-        let path = self.link("fd/1").ok().filter(|path| path.is_absolute())?;
-        let info = fs::read_to_string(format!("/proc/{}/fdinfo/1", self.pid)).ok()?;
-        let flags =
-            u32::from_str_radix(info.lines().find_map(|it| it.strip_prefix("flags:"))?.trim(), 8).ok()?;
-        Some((path, flags & OFlags::APPEND.bits() != 0))
-    }
-
     /// Reads the files that the broker names. A word that only looks like a path is skipped.
     fn files(&self, broker: &Broker, settings: &Settings) -> Files {
         let read = |paths: BTreeSet<PathBuf>| {
@@ -336,16 +289,6 @@ impl Process {
             .and_then(|path| Some(String::from_utf8_lossy(files.get(&path)?).into_owned()));
         files.extend(read(references::paths(resolved.values().chain(&jaas))));
         files
-    }
-
-    fn read(&self, path: &Path) -> anyhow::Result<Vec<u8>> {
-        read_as(self.pid, path, FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))
-    }
-
-    /// Returns the target of a link in `/proc`. An update or a log rotation may have replaced that file.
-    fn link(&self, name: &str) -> std::io::Result<PathBuf> {
-        let target = fs::read_link(format!("/proc/{}/{name}", self.pid))?;
-        Ok(target.to_string_lossy().trim_end_matches(" (deleted)").into())
     }
 }
 
@@ -371,26 +314,4 @@ fn with_overrides(mut config: Vec<u8>, overrides: &[(String, String)]) -> Vec<u8
         );
     }
     config
-}
-
-fn strings(pid: u32, name: &str) -> std::io::Result<Vec<String>> {
-    let content = fs::read(format!("/proc/{pid}/{name}"))?;
-    Ok(String::from_utf8_lossy(&content)
-        .split_terminator('\0')
-        .map(str::to_owned)
-        .collect())
-}
-
-/// Returns the TCP ports in use. A host without IPv6 lacks the second table.
-pub(super) fn listening_ports() -> BTreeSet<u16> {
-    let tables = String::from_iter(
-        ["/proc/net/tcp", "/proc/net/tcp6"]
-            .into_iter()
-            .flat_map(fs::read_to_string),
-    );
-    let port = |line: &str| match Vec::from_iter(line.split_whitespace())[..] {
-        [_, address, _, TCP_LISTEN, ..] => u16::from_str_radix(address.rsplit_once(':')?.1, 16).ok(),
-        _ => None,
-    };
-    tables.lines().filter_map(port).collect()
 }

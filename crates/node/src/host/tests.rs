@@ -75,6 +75,7 @@ fn render(definition: &Definition, java: &str) -> anyhow::Result<(Vec<String>, S
         definition,
         &render::command(definition, java.as_ref()),
         &variables,
+        false,
     )?;
     let text = |file: &File| String::from_utf8(file.content.clone()).unwrap();
     Ok((
@@ -328,5 +329,24 @@ fn ledger_overwrites_no_file_of_the_operator_or_of_another_cluster() {
                 &file("new")
             )
             .is_err()
+    );
+}
+
+#[test]
+fn root_commands_of_a_unit_do_not_get_the_variables() {
+    let expected = variables(&[("PASSWORD", r#"a $b `c` "d" \e"#)]);
+    let files = render::files(&broker(&[], &[], ""), &["start".to_owned()], &expected, true).unwrap();
+    let [file, drop_in] = [1, 2].map(|it| String::from_utf8(files[it].content.clone()).unwrap());
+
+    assert!(!drop_in.contains("EnvironmentFile"), "{drop_in}");
+    assert!(
+        drop_in.contains("set -a; . /etc/default/kafka-node-1; exec start"),
+        "{drop_in}"
+    );
+    assert_eq!(systemctl::parse_environment_file(&file), expected);
+    let script = file + r#"printf %s "$PASSWORD""#;
+    assert_eq!(
+        systemctl::output("sh", &["-c", &script]).unwrap(),
+        expected["PASSWORD"]
     );
 }

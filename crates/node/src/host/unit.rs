@@ -7,21 +7,19 @@ use itertools::Itertools;
 use kraft_bridge_files::atomic_file::list_names;
 
 use super::dependencies::waits_for_zookeeper;
-use super::environment;
+
 use super::model::{Broker, DROP_IN, UNITS, Unit, drop_in};
 use super::systemctl::Properties;
 
 /// Parts of a command that starts Kafka without a script of the operator.
 const STANDARD_COMMANDS: [&str; 2] = ["kafka-server-start", "kafka.Kafka"];
-/// The starts of the names of the variables that only Kafka's scripts and the JVM read.
-const STANDARD_VARIABLES: [&str; 7] = [
-    "KAFKA_",
-    "JMX_PORT",
-    "LOG_DIR",
-    "EXTRA_ARGS",
-    "CLASSPATH",
-    "JAVA_HOME",
-    "LANG",
+/// The directives with the commands that a drop-in keeps.
+const KEPT_COMMANDS: [&str; 5] = [
+    "ExecCondition",
+    "ExecStartPre",
+    "ExecStartPost",
+    "ExecReload",
+    "ExecStopPost",
 ];
 
 pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: Option<String>) -> Unit {
@@ -57,28 +55,11 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
         directives: lacking.map(|(_, key, value)| (key.to_owned(), value)).collect(),
         doubts: Vec::new(),
     };
-    let others = values(
-        shown,
-        &[
-            "ExecCondition",
-            "ExecStartPre",
-            "ExecStartPost",
-            "ExecReload",
-            "ExecStopPost",
-        ],
-    );
+    let others = values(shown, &KEPT_COMMANDS);
     if !others.is_empty() && values(shown, &["User"]).is_empty() {
         // These commands ran as root.
         unit.directives
             .push(("PermissionsStartOnly".to_owned(), "yes".to_owned()));
-    }
-    let runs_all_as_root = shown.get("User").is_empty() || shown.get("PermissionsStartOnly") == "yes";
-    if broker.account.user != "root"
-        && others
-            .iter()
-            .any(|it| runs_all_as_root || it.trim_start_matches(['-', '@']).starts_with(['+', '!']))
-    {
-        unit.doubts.extend(exposed_variables(&unit, broker));
     }
     if !STANDARD_COMMANDS
         .iter()
@@ -86,7 +67,7 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
     {
         unit.doubts.push(
             "its own start script will no longer run, and only that script's variables, user, directory, umask and \
- file limit are kept"
+             file limit are kept"
                 .to_owned(),
         );
     }
@@ -105,18 +86,13 @@ pub(super) fn values(shown: &Properties, keys: &[&str]) -> Vec<String> {
         .collect()
 }
 
-/// Kafka's user may control the script that sets these.
-fn exposed_variables(unit: &Unit, broker: &Broker) -> Option<String> {
-    let mut variables = environment::of_broker(broker);
-    variables.retain(|name, value| {
-        unit.variables.get(name) != Some(value) && !environment::starts_with_any(name, &STANDARD_VARIABLES)
-    });
-    (!variables.is_empty()).then(|| {
-        format!(
-            "its commands that run as root will also get {}",
-            variables.keys().join(", ")
-        )
-    })
+/// Returns true if a command that a drop-in keeps runs as root.
+pub(super) fn has_root_commands(shown: &Properties) -> bool {
+    let runs_all_as_root =
+        ["", "root", "0"].contains(&shown.get("User")) || shown.get("PermissionsStartOnly") == "yes";
+    values(shown, &KEPT_COMMANDS)
+        .iter()
+        .any(|it| runs_all_as_root || it.trim_start_matches(['-', '@', ':']).starts_with(['+', '!']))
 }
 
 fn remaining_dependency(name: &str, commands: &[String]) -> Option<String> {

@@ -6,7 +6,7 @@ use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use super::cluster::{Cluster, archive_option};
 use super::files::Files;
 use super::process::{Jvm, assert_settings_kept};
-use super::{APPLY, ROLLBACK};
+use super::{APPLY, ROLLBACK, assert_contains};
 use crate::plan::migration::assert_no_loss;
 
 const OPTIONS: SystemdOptions = SystemdOptions {
@@ -40,6 +40,7 @@ fn rollback_and_revert_through_ansible_restore_every_file() {
 
     cluster.reach_confirmation();
     assert_reboot_starts_no_broker(&cluster);
+    assert_refresh_reads_stopped_broker(&cluster);
     cluster.kraft_bridge(ROLLBACK);
     assert_restored();
     load.wait_for_acknowledgement().unwrap();
@@ -60,4 +61,14 @@ fn assert_reboot_starts_no_broker(cluster: &Cluster) {
     // Unlike `MainPID`, this property also shows a process that has exited.
     let pid = cluster.property("broker-1", Layout::Confluent.broker_unit(), "ExecMainPID");
     assert_eq!(pid, "0", "the reboot started the broker during the outage");
+}
+
+fn assert_refresh_reads_stopped_broker(cluster: &Cluster) {
+    for edit in ["$a background.threads=7", "$d"] {
+        cluster.run(
+            "broker-1",
+            &format!("sed -i '{edit}' /etc/kafka/server.properties"),
+        );
+        assert_contains(&cluster.kraft_bridge("plan --refresh plan"), "background.threads");
+    }
 }
