@@ -58,23 +58,34 @@ build_image() {
   if [[ $1 = clients ]]; then
     libs=$(cached kafka "$KAFKA_3_9")
     javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$libs/kafka-clients-$KAFKA_3_9.jar" -d "$context/classes" \
-      "$here"/../java/{Acknowledged,Traffic}.java "$context/Events.java"
+      "$here"/../java/{Acknowledged,Traffic}.java "$context"/*.java
     cp "$here/../java/tools-log4j.properties" "$context/classes/log4j.properties"
   fi
   chmod -R a+rX "$context"
   run docker build -q --network none -t "kraft-bridge-test/$1:1" "$context"
 }
 
+# Prints the tag with a release number that an image also gets, if any.
+release_tag() {
+  local minor=${KAFKA_NEWEST#*.}
+  case $1 in
+    # On a developer's engine, this tag belongs to the published image.
+    apache) [[ $own_engine ]] || echo "apache/kafka:$KAFKA_NEWEST" ;;
+    cp-kafka) echo kraft-bridge-test/cp-kafka:7.9.0 ;;
+    cp-kafka-8) echo "kraft-bridge-test/cp-kafka:8.${minor%%.*}.0" ;;
+  esac
+}
+
 images() {
-  local name tags=()
+  local name tag tags=()
   echo "Building images: $*" >&2
   [[ -d $state/images ]] || load_base_images
   for name in "$@"; do
     build_image "$name"
     tags+=("kraft-bridge-test/$name:1")
-    # On a developer's engine, this tag belongs to the published image.
-    if [[ $name = apache && ! $own_engine ]]; then
-      tags+=("apache/kafka:$KAFKA_NEWEST")
+    tag=$(release_tag "$name")
+    if [[ $tag ]]; then
+      tags+=("$tag")
       run docker tag "${tags[@]: -2}"
     fi
   done

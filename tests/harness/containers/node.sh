@@ -7,12 +7,13 @@ start_kubernetes() {
     [[ ${KRAFT_BRIDGE_TEST_KUBECONFIG-} && ${KRAFT_BRIDGE_TEST_LOAD_IMAGES-} ]] ||
       fail "set KRAFT_BRIDGE_TEST_KUBECONFIG and KRAFT_BRIDGE_TEST_LOAD_IMAGES, as $here/host describes"
     need kubectl kubernetes-client
+    [[ ! -d $project/chart ]] || need helm helm
     (umask 077 && kubectl --kubeconfig "$KRAFT_BRIDGE_TEST_KUBECONFIG" config view --minify --flatten >"$state/admin.kubeconfig")
     return
   fi
   [[ ! ${KRAFT_BRIDGE_TEST_KUBECONFIG-} ]] || fail "also set KRAFT_BRIDGE_TEST_DOCKER_HOST, for building the images"
   local package directory
-  for package in kubernetes-{server,client}=$KUBERNETES_VERSION etcd=3.4.16 coredns=$COREDNS_VERSION; do
+  for package in kubernetes-{server,client}=$KUBERNETES_VERSION etcd=3.4.16 coredns=$COREDNS_VERSION kubernetes-helm=4.2.0; do
     directory=$(cached "${package%=*}" "${package#*=}")
     ln -sf "$directory"/* "$state/bin/"
   done

@@ -7,6 +7,9 @@ spec:
       image: kraft-bridge-test/clients:1
       env:
         - {name: REPLICAS, value: "3"}
+        - name: USERNAME
+          valueFrom:
+            secretKeyRef: {name: kafka-client, key: username}
         - name: PASSWORD
           valueFrom:
             secretKeyRef: {name: kafka-jaas, key: client-passwords}
@@ -15,4 +18,4 @@ spec:
             bootstrap.servers=kafka:9092
             security.protocol=SASL_PLAINTEXT
             sasl.mechanism=PLAIN
-            sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="user" password="$(PASSWORD)";
+            sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="$(USERNAME)" password="$(PASSWORD)";

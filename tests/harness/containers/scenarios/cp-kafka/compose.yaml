@@ -1,6 +1,6 @@
 # Three brokers with mutual TLS and ACLs. `create-secrets` writes secrets/ and .env.
 x-broker: &broker
-  image: kraft-bridge-test/cp-kafka:1
+  image: kraft-bridge-test/cp-kafka:7.9.0
   restart: unless-stopped
   depends_on:
     zookeeper:
@@ -24,6 +24,8 @@ x-settings: &settings
   KAFKA_SUPER_USERS: User:CN=kafka
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
+  # One day is enough for the consumers to catch up.
+  KAFKA_LOG_RETENTION_HOURS: ${RETENTION_HOURS:-24}
   KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS: 2
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: 2
   KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: 2097152

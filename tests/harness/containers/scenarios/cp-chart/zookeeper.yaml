@@ -1,4 +1,3 @@
-# The ZooKeeper server of every Kubernetes scenario.
 apiVersion: v1
 kind: Service
 metadata: {name: zookeeper}

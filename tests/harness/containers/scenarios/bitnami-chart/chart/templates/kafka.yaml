@@ -1,30 +1,63 @@
 # In the style of Bitnami's chart 21: a script computes the id, and a pod has no DNS name until it is ready.
 apiVersion: v1
 kind: Secret
-metadata: {name: kafka-jaas}
+metadata:
+  name: kafka-jaas
+  labels: {app.kubernetes.io/instance: kafka}
 stringData:
   inter-broker-password: made-up-secret-of-brokers
   client-passwords: made-up-secret-of-clients
 ---
+# Only the clients use this Secret.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: kafka-client
+  labels: {app.kubernetes.io/instance: kafka}
+stringData: {username: user}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: kafka
+  labels: {app.kubernetes.io/instance: kafka}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kafka
+  labels: {app.kubernetes.io/instance: kafka}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: kafka}
+---
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: kafka-scripts}
+metadata:
+  name: kafka-scripts
+  labels: {app.kubernetes.io/instance: kafka}
 data:
   setup.sh: |
     #!/bin/bash
+    until echo srvr | nc -w 2 zookeeper 2181 | grep -q Mode; do sleep 1; done
     export KAFKA_CFG_BROKER_ID=${MY_POD_NAME##*-}
     exec /opt/bitnami/scripts/kafka/entrypoint.sh /opt/bitnami/scripts/kafka/run.sh
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: kafka}
+metadata:
+  name: kafka
+  labels: {app.kubernetes.io/instance: kafka}
 spec:
   selector: {app: kafka}
   ports: [{name: client, port: 9092, targetPort: client}]
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: kafka-headless}
+metadata:
+  name: kafka-headless
+  labels: {app.kubernetes.io/instance: kafka}
 spec:
   clusterIP: None
   selector: {app: kafka}
@@ -32,7 +65,9 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: kafka}
+metadata:
+  name: kafka
+  labels: {app.kubernetes.io/instance: kafka}
 spec:
   serviceName: kafka-headless
   replicas: 3
@@ -41,8 +76,11 @@ spec:
     matchLabels: {app: kafka}
   template:
     metadata:
-      labels: {app: kafka}
+      labels: {app: kafka, app.kubernetes.io/instance: kafka}
+      annotations: {example.com/team: streaming}
     spec:
+      serviceAccountName: kafka
+      priorityClassName: kraft-bridge-test
       securityContext: {fsGroup: 1001}
       containers:
         - name: kafka

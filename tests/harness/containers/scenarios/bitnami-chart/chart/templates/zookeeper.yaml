@@ -1,0 +1,38 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: zookeeper
+  labels: {app.kubernetes.io/instance: kafka}
+spec:
+  selector: {app: zookeeper}
+  ports: [{port: 2181}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: zookeeper
+  labels: {app.kubernetes.io/instance: kafka}
+spec:
+  serviceName: zookeeper
+  replicas: 1
+  selector:
+    matchLabels: {app: zookeeper}
+  template:
+    metadata:
+      labels: {app: zookeeper, app.kubernetes.io/instance: kafka}
+    spec:
+      containers:
+        - name: zookeeper
+          image: kraft-bridge-test/zookeeper:1
+          startupProbe:
+            tcpSocket: {port: 2181}
+            periodSeconds: 2
+            failureThreshold: 150
+          volumeMounts:
+            - {name: data, mountPath: /data}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 1Gi}
