@@ -120,17 +120,18 @@ impl KafkaProcess {
         };
         before("bin/../")
             .or_else(|| before("/libs/"))
+            .or_else(|| before("/share/java/kafka/"))
             .map(|home| self.absolute(home))
     }
 
     /// Returns the entries of the class path that the start script did not add.
     pub(super) fn own_class_path(&self) -> String {
-        let libs = self.home().unwrap_or_default().join("libs");
+        let libs = ["libs", "share/java/kafka"].map(|it| self.home().unwrap_or_default().join(it));
         let entries = self
             .class_path()
             .filter(|entry| !entry.is_empty() && !entry.contains("bin/../"));
         entries
-            .filter(|entry| Path::new(entry).parent() != Some(&libs))
+            .filter(|entry| libs.iter().all(|it| Path::new(entry).parent() != Some(it)))
             .join(":")
     }
 
@@ -203,6 +204,7 @@ mod tests {
             ),
             (":/plugins/*:/usr/bin/../share/java/kafka/*", "/usr"),
             ("/plugins/*:/opt/kafka/libs/*", "/opt/kafka"),
+            ("/plugins/*:/usr/share/java/kafka/a.jar", "/usr"),
         ] {
             let process = KafkaProcess::parse(&format!("java\0-cp\0{class_path}\0kafka.Kafka\0f\0")).unwrap();
             assert_eq!(
