@@ -27,6 +27,8 @@ pub(super) enum Event {
     Instruction(Instruction),
     /// The question of a confirmation.
     Question(String),
+    /// The changes of the hand-over as a unified diff, without secrets.
+    Diff(String),
     /// The findings of checks.
     Findings(Vec<Finding>),
     /// Before the question, the findings and the other warnings that this run has already printed.
@@ -169,6 +171,7 @@ impl fmt::Display for Event {
                 let text = FindingsText::for_run(findings).to_string();
                 return writeln!(f, "\n{}", text.trim_end());
             }
+            Event::Diff(diff) => return write!(f, "\n{diff}"),
             Event::Earlier { findings, warnings } => (String::new(), summarize(findings, warnings)),
             Event::Question(question) => (String::new(), question.clone()),
         };

@@ -356,7 +356,13 @@ impl<'a> Driver<'a> {
         let uses_zookeeper = match ending {
             Ending::Migrated { .. } => false,
             // A revert can also begin before the last step of the migration.
-            Ending::RevertUndone if self.position()?.next.is_none() => false,
+            Ending::RevertUndone
+                if self
+                    .position()
+                    .map(|it| it.next.is_none() || it.is_at_hand_over)? =>
+            {
+                false
+            }
             Ending::RolledBack | Ending::Reverted { .. } => true,
             _ => return Ok(None),
         };
@@ -488,6 +494,7 @@ impl<'a> Driver<'a> {
     }
 
     fn services(&self, launches: &[Launch]) -> anyhow::Result<Vec<Service<'a>>> {
+        let hands_over = self.plan.manifest.hands_over() && self.position()?.has_confirmed_hand_over;
         let service = |launch: &Launch| {
             let node = self.node(launch.node)?;
             let launches = self.journal.entries().iter().flat_map(|entry| entry.launches());
@@ -495,6 +502,7 @@ impl<'a> Driver<'a> {
                 node,
                 program: launch.program,
                 stage: launch.stage,
+                hands_over,
                 config: self.plan.config(node, launch.stage),
                 replaced: match node.broker {
                     Some(_) => launch.replaced_programs(launches),

@@ -46,6 +46,7 @@ impl Driver<'_> {
                 files::recreate(&files::offsets(plan))?;
                 capture(plan, &plan.capture())
             }
+            Operation::CheckHandOver => self.check_hand_over(),
             Operation::CheckShadow => check_shadow(plan),
             Operation::CheckFinalize => {
                 if confirmation_token(plan)?.is_some() {
@@ -81,6 +82,15 @@ impl Driver<'_> {
         let mut rejected = check_plan(self.plan)?.findings;
         rejected.retain(|finding| finding.code == Code::TopicConfigRejected);
         self.console.findings.replace("topic configs", rejected);
+        Ok(())
+    }
+
+    fn check_hand_over(&mut self) -> anyhow::Result<()> {
+        let (diff, findings) = self.site.check_hand_over();
+        self.console.findings.replace("hand-over", findings);
+        if !diff.is_empty() && !self.is_dry_run {
+            self.console.print(&super::Event::Diff(diff));
+        }
         Ok(())
     }
 

@@ -252,6 +252,7 @@ impl<'a> Summary<'a> {
             )
             .lines("settings", files.settings.iter().map(|path| quoted(path)))
             .lines("note", (!files.settings.is_empty()).then_some(edit))
+            .lines("next", files.next.iter())
             .lines("originals", files.originals.iter().map(|path| quoted(path)))
             .lines(
                 "hosts",
@@ -276,6 +277,9 @@ impl<'a> Summary<'a> {
         let state = match manifest.method {
             _ if manifest.brokers().all(|node| is_stopped(&node.id)) => {
                 "; the brokers are stopped, so the cluster is DOWN"
+            }
+            _ if position.is_at_hand_over => {
+                "; the cluster is migrated, but its nodes still start from kraft-bridge's files"
             }
             Method::Online if is_in_dual_write => {
                 "; the cluster is in dual write, and can stay there as long as you like"
@@ -306,6 +310,10 @@ impl<'a> Summary<'a> {
         let down = down.iter().filter_map(describe).join(", ");
         let diagnostic = diagnostic.lines("not ready", Some(down).filter(|down| !down.is_empty()));
         let diagnostic = diagnostic.line("continue", format!("{first}{}", self.command()));
+        let alternative = "if a node cannot run on its new definition, correct the service or the StatefulSet, or add \
+            `--accept hand-over-unavailable` to start it as before";
+        let is_in_hand_over = self.position.has_confirmed_hand_over && !self.position.down.is_empty();
+        let diagnostic = diagnostic.lines("hand-over", is_in_hand_over.then_some(alternative));
         let (rollback, revert) = (self.rollback_command(), self.revert_command(""));
         let (label, text) = match (self.goal, self.position.goal) {
             (Goal::Revert(_), _) => return self.with_undo(diagnostic),

@@ -30,7 +30,7 @@ pub(super) struct ContainerArgs {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["compose", "broker_config", "refresh"])]
     context: Option<String>,
     /// The image of the target release, or of another one that an upgrade or a revert needs, as in 3.9=IMAGE; can be
-    /// repeated. Also valid with --refresh [default: apache/kafka].
+    /// repeated. Also valid with --refresh [default: cp-kafka for its users, or else apache/kafka].
     #[arg(long, value_name = "[RELEASE=]IMAGE", conflicts_with = "broker_config")]
     pub(super) image: Vec<ImageChoice>,
 }

@@ -52,7 +52,7 @@ pub(crate) struct Plan {
     /// One full shutdown, or rolling restarts.
     #[arg(long, value_parser = method())]
     method: Option<Method>,
-    /// Kafka release that the cluster runs at the end [default: that of the newest --kafka-archive, or the newest].
+    /// Kafka release that the cluster runs at the end [default: that of --image or the newest --kafka-archive, or the newest].
     #[arg(long, value_name = "RELEASE")]
     release_version: Option<Release>,
     /// Directory to write the plan to; must be new or empty.
@@ -154,6 +154,7 @@ impl Plan {
                 release: self.release_version.map_or_else(|| hosts.default_release(), Ok)?,
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
+                has_containers: false,
                 upgrades_after_finalize: self.upgrade_after_finalize,
                 metrics: self.metrics,
                 has_command_config: self.command_config.is_some(),
@@ -163,6 +164,7 @@ impl Plan {
             from: self.from,
             images: self.containers.image.clone(),
             has_method: self.method.is_some(),
+            has_release: self.release_version.is_some(),
             zookeeper_jaas: self.zookeeper_jaas,
             command_config: self.command_config,
             source_release: self.source_release,

@@ -68,6 +68,9 @@ pub(crate) struct PlanReport {
     /// The changes that `apply` will make to hosts with systemd.
     #[serde(skip_serializing_if = "HostChanges::is_empty")]
     pub(crate) hosts: HostChanges,
+    /// The images of containers, each with its purpose.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) images: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -158,11 +161,13 @@ pub(crate) fn check_plan_with(
         (false, _) => (Vec::new(), Some(NOT_LIVE)),
     };
     groups.push((CONNECTIONS, connections, skipped));
+    let mut report = PlanReport::default();
     if let Some(deployment) = Deployment::load(plan)? {
+        report.images = deployment.cluster(plan).describe_images();
         groups.push(("containers", deployment.cluster(plan).findings(is_started)?, None));
     }
     groups.extend(sessions.map(|(findings, skipped)| (zookeeper_sessions::CHECK, findings, skipped)));
-    let mut report = PlanReport::default();
+
     // Later, each run checks the programs that it still needs.
     if let Some(fleet) = Fleet::load(plan)?.filter(|_| !is_started) {
         let (findings, changes) = fleet.preflight(plan);

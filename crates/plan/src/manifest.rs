@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use derive_more::Display;
-use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_diagnostics::{Acceptance, Code};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
@@ -42,6 +42,9 @@ pub struct Manifest {
     pub upgrades_in_dual_write: bool,
     /// True if the cluster ends on kraft-bridge controllers instead of Apache Kafka's.
     pub keeps_controllers: bool,
+    /// True for a Compose project or a StatefulSet. The plan's directory shows that.
+    #[serde(skip)]
+    pub has_containers: bool,
     /// True if the cluster ends with its voters in the metadata log (KIP-853).
     pub has_dynamic_quorum: bool,
     /// The principals that the plan adds to `super.users`.
@@ -153,6 +156,9 @@ pub enum Program {
 }
 
 impl Manifest {
+    /// The location of the finding whose acceptance omits the hand-over.
+    pub const HAND_OVER: &str = "hand-over";
+
     /// The layout version that this build reads and writes.
     pub const FORMAT: u32 = 1;
 
@@ -201,7 +207,7 @@ impl Manifest {
     }
 
     /// Returns the value of `controller.quorum.voters`.
-    pub(crate) fn voter_list(&self) -> String {
+    pub fn voter_list(&self) -> String {
         let voters = self.voters().into_iter();
         itertools::join(voters.map(|(id, endpoint)| format!("{id}@{endpoint}")), ",")
     }
@@ -239,6 +245,12 @@ impl Manifest {
             .into_iter()
             .map(|stage| (program(stage), stage))
             .collect()
+    }
+
+    /// Returns true if the migration ends with the hand-over: a restart of the containers on ordinary definitions.
+    pub fn hands_over(&self) -> bool {
+        let blocker = Code::HandOverUnavailable.summary_at(Manifest::HAND_OVER);
+        self.has_containers && !self.keeps_controllers && !self.accepted.iter().any(|it| it.covers(&blocker))
     }
 
     /// Returns the program with which a broker runs the file of `stage`.

@@ -146,7 +146,8 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
         format!("with `{program}` and {}", files.format(" or "))
     };
     match step {
-        Step::Cluster(_) | Step::Await(_) | Step::ConfirmFeatures | Step::ConfirmOutage | Step::Resume(_) => step.row().details.to_owned(),
+        Step::Cluster(_) | Step::Await(_) | Step::ConfirmFeatures | Step::ConfirmOutage
+        | Step::ConfirmHandOver | Step::Resume(_) => step.row().details.to_owned(),
         Step::Run(_, group) => format!("On {}. {}", ids(group.nodes(manifest)), step.row().details),
         Step::Confirm => match manifest.method {
             Method::Offline => {

@@ -147,6 +147,16 @@ pub fn escape(value: &str) -> String {
     text
 }
 
+/// Like [`escape`], but only where a value requires it.
+pub fn escape_value(value: &str) -> String {
+    let escaped = value.chars().enumerate().map(|(index, char)| match char {
+        '=' | ':' | '#' | '!' => char.to_string(),
+        ' ' if index > 0 => char.to_string(),
+        _ => escape(&char.to_string()),
+    });
+    escaped.collect()
+}
+
 /// Splits a comma-separated value into its trimmed, non-empty elements.
 pub fn list_elements(value: &str) -> impl Iterator<Item = &str> {
     let elements = value.split(',').map(str::trim);

@@ -75,6 +75,11 @@ pub trait Site {
         Ok(None)
     }
 
+    /// Tries the ordinary definitions. Returns their diff without secrets, and the findings.
+    fn check_hand_over(&self) -> (String, Vec<Finding>) {
+        Default::default()
+    }
+
     /// Writes the final definitions once a run has reached its goal; `None` if the operator maintains them.
     fn finish(&self, _uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
         Ok(None)
@@ -115,6 +120,9 @@ pub struct Deliverables {
     pub secret: Vec<PathBuf>,
     /// The directories from which Compose services read their settings.
     pub settings: Vec<PathBuf>,
+    /// The instructions that remain for the owner of containers.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub next: Vec<String>,
     /// The directory with the definitions from before the migration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub originals: Option<PathBuf>,
@@ -143,6 +151,8 @@ pub struct Service<'a> {
     pub program: Program,
     /// The stage of its configuration.
     pub stage: Stage,
+    /// True if a container is to get its ordinary definition.
+    pub hands_over: bool,
     /// The plan's file for that stage.
     pub config: PathBuf,
     /// The other programs that a broker has run. Empty for a controller, which can have moved to a broker's host.

@@ -60,6 +60,7 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
         brokers: Default::default(),
     };
     let mut inspected = add_brokers(&mut deployment)?;
+    deployment.keep_vendor();
     let uses_controllers = |found: &Inspected| {
         let file = Properties::decode(Path::new(&found.broker.name), &found.config);
         file.is_ok_and(|file| RunningConfig::from_file(&file).uses_controllers())
@@ -75,6 +76,12 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
         "no running container has a Kafka broker; start the cluster, and run this command again"
     );
     deployment.images.add(&request.images, request.options.release);
+    if !request.has_release
+        && let Some(release) = deployment.release_of_target()?
+    {
+        request.options.release = release;
+    }
+    request.options.has_containers = true;
     Ok((deployment, inspected))
 }
 

@@ -51,6 +51,8 @@ pub(crate) struct PlanRequest {
     pub(crate) source_release: Option<KafkaVersion>,
     /// False if `--method` was omitted, so that the one in `options` has no meaning.
     pub(crate) has_method: bool,
+    /// False if `--release-version` was omitted.
+    pub(crate) has_release: bool,
     pub(crate) options: Options,
     pub(crate) clients: ClientOptions,
     /// The brokers' files and network, which are not an option.

@@ -98,7 +98,13 @@ impl Summary {
                 .iter()
                 .map(|order| ("upgrade:", format!("Kafka {to} {order}"))),
         );
+        fields.extend(self.report.images.iter().map(|it| ("image:", it.clone())));
         fields.extend((!self.is_adopted).then(|| ("restarts:", self.restarts())));
+        fields.extend(
+            manifest
+                .has_containers
+                .then(|| ("hand-over:", self.hand_over().to_owned())),
+        );
         fields.extend(self.rounds().map(|rounds| ("rounds:", rounds)));
         fields.extend(self.interval().map(|interval| ("interval:", interval)));
         fields.extend(manifest.controllers().filter_map(|node| {
@@ -116,8 +122,23 @@ impl Summary {
             "controller restarts",
         );
         match self.manifest.method {
+            Method::Offline if self.manifest.hands_over() => {
+                format!("{brokers}: in one outage of all topics, and in the hand-over")
+            }
             Method::Offline => format!("{brokers}, in one outage of all topics"),
             Method::Online => format!("{brokers} and {controllers}, rolling"),
+        }
+    }
+
+    fn hand_over(&self) -> &'static str {
+        match self.manifest.brokers().count() {
+            _ if !self.manifest.hands_over() => {
+                "none; the nodes will keep starting from kraft-bridge's files"
+            }
+            1 => "the last restart, on the image's own entrypoint; with one broker, it is another outage",
+            _ => {
+                "the last restart, on the image's own entrypoint; rolling, so replicated topics stay available"
+            }
         }
     }
 

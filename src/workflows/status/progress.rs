@@ -119,6 +119,8 @@ mod tests {
                 is_past_rollback: false,
                 is_finalize_in_doubt: false,
                 is_start_in_doubt: false,
+                is_at_hand_over: false,
+                has_confirmed_hand_over: false,
                 running: [].into(),
                 unchecked: Vec::new(),
                 down: Vec::new(),

@@ -78,7 +78,7 @@ fn main() -> anyhow::Result<()> {
             "plan {} --method offline --output plan",
             cluster.target()?
         )))?;
-        let apply = measure(&|| run(&mut cluster.kraft_bridge("apply plan --yes --watch 1s")))?;
+        let apply = measure(&|| run(&mut cluster.kraft_bridge("apply plan --yes --watch 1s --interval 0s")))?;
         println!(
             "| {executor:?} | {baseline:.1?} | {apply:.1?} | {:.2} |",
             apply.div_duration_f64(baseline)

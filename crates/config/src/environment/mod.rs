@@ -106,6 +106,11 @@ pub fn variable(key: &str) -> Option<String> {
     (syntax::is_name(&variable) && self::key(&variable)? == key).then_some(variable)
 }
 
+/// Returns the name and the value of the variable that sets a config; `None` if no variable can express the key.
+pub fn encode(key: &str, value: &str) -> Option<(String, String)> {
+    Some((variable(key)?, properties::escape_value(value)))
+}
+
 /// Returns the configuration that a file results in.
 ///
 /// # Errors

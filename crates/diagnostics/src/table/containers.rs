@@ -11,9 +11,10 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
             set log.dirs to that path. A tmpfs or a pod loses the data when it stops: add brokers with persistent \
             volumes, and move the replicas to them with kafka-reassign-partitions.sh";
     ImageUnusable = "image-unusable", Blocker(Never("the broker would stay down")),
-        summary: "the target image is missing, or cannot run a broker with its user, data and files",
-        impact: "no node could start in KRaft mode",
-        fix: "correct the cause, or choose another image with `kraft-bridge plan --refresh PLAN --image IMAGE`";
+        summary: "an image of the plan is missing, or cannot run a broker with its user, data and files",
+        impact: "a broker would not start",
+        fix: "correct the cause, or choose another image with `kraft-bridge plan --refresh PLAN --image IMAGE`. An \
+            image of another release needs a new plan";
     ContainerAddressInConfig = "container-address-in-config", Blocker(ByCode),
         summary: "a setting contains the IP address of the broker's container",
         impact: "a new container gets another address, so the broker would not start or not be reachable",
@@ -54,6 +55,15 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "a controller in another container cannot connect to the broker",
         fix: "plan with `--method offline`, or first give the broker an inter-broker listener with the name of its \
             service or pod";
+    HandOverUnavailable = "hand-over-unavailable", Blocker(ByCode),
+        summary: "the image's entrypoint would not start a node with the plan's settings",
+        impact: "the nodes keep starting from kraft-bridge's files, and ignore `KAFKA_*` variables",
+        fix: "correct the cause, or choose an image that is based on apache/kafka or cp-kafka with `kraft-bridge plan \
+            --refresh PLAN --image IMAGE`. Accept this blocker to end the migration without the hand-over";
+    ValuesCopied = "values-copied", Warning,
+        summary: "the new definition has a copy of a secret or file that the old image's scripts provided",
+        impact: "a new password or a renewed certificate at its origin no longer reaches the node",
+        fix: "change the copy too, in kafka-private or in the Secret; or point the setting at the origin";
     ZookeeperStillReferenced = "zookeeper-still-referenced", Warning,
         summary: "a container's definition still refers to ZooKeeper",
         impact: "it reads outdated metadata, and may fail once ZooKeeper is stopped",

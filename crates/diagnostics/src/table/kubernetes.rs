@@ -20,8 +20,7 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the StatefulSet belongs to a Helm release",
         impact: "`helm upgrade` and `helm rollback` would restore the old definition, and `helm uninstall` would \
             delete the brokers",
-        fix: "do not run them. After the migration, use the plan's manifests, and remove only the release's \
-            record with `kubectl delete secret --selector owner=helm,name=RELEASE`";
+        fix: "do not run them. The last run of `apply` prints the commands that take Kafka out of the release";
     StatefulSetChanged = "statefulset-changed", Blocker(ByCode),
         summary: "the pod template was changed after the plan was created",
         impact: "the next stop or start would discard the change",
@@ -59,6 +58,10 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a pod runs its final program, and was labelled as up to date instead of being restarted",
         impact: "until its next restart, it has no liveness probe, and may have an idle container",
         fix: "optionally delete one pod at a time, each when no partition is under-replicated";
+    ScaleNeedsSettings = "scale-needs-settings", Warning,
+        summary: "a setting or file of each broker does not follow from its pod's name",
+        impact: "a pod that `kubectl scale` adds does not start",
+        fix: "before you add a broker, add its values to the set's `command` or volumes, beside those of the others";
     TemplateNotRestored = "template-not-restored", Warning,
         summary: "the set keeps a generated pod template instead of its original one",
         impact: "Kubernetes can reject the old chart or manifest, which would discard any newer release or settings",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER_NAME, CONTROLLER_LISTENER_NAMES,
+    ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER_NAME, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_VOTERS,
     LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
 use kraft_bridge_config::legacy::{DEFAULT_LISTENER, with_old_addresses};
@@ -148,7 +148,16 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
         let now = if file.line < (3, 0) { before_3 } else { since_3 };
         let follows_listeners =
             key == ADVERTISED_LISTENERS && old.non_empty(key).or(new.non_empty(key)).is_none();
-        if !follows_listeners && !was.contains(&now) && !is_registered(file, context, key, &now) {
+        // Static voters have a controller's address, and the images' entrypoints reject that key for a controller.
+        let is_implied =
+            |it: &Properties| it.non_empty(key).is_none() && it.non_empty(CONTROLLER_QUORUM_VOTERS).is_some();
+        let is_optional =
+            key == ADVERTISED_LISTENERS && !file.is_broker && (is_implied(old) || is_implied(new));
+        if !follows_listeners
+            && !is_optional
+            && !was.contains(&now)
+            && !is_registered(file, context, key, &now)
+        {
             changed(key, text(&was[0]), text(&now));
         }
     }

@@ -65,11 +65,17 @@ impl Syntax {
 
     /// Returns the line that sets a Kafka config; `None` if there is no variable for it.
     pub(super) fn config(self, key: &str, value: &str) -> Option<Line> {
-        let escaped = self.escape(value);
         Some(if self.is_environment {
-            self.setting(&environment::variable(key)?, Some(key), &escaped, &escaped)
+            let (name, text) = environment::encode(key, value)?;
+            let text = self.escape(&text);
+            self.setting(&name, Some(key), &text, &text)
         } else {
-            self.setting(&properties::escape(key), Some(key), value, &escaped)
+            self.setting(
+                &properties::escape(key),
+                Some(key),
+                value,
+                &properties::escape_value(value),
+            )
         })
     }
 
@@ -110,16 +116,14 @@ impl Syntax {
         }
     }
 
-    /// Escapes a value for a properties file, but only where that is required.
+    /// Protects a variable's value from the readers of an environment file.
     fn escape(self, value: &str) -> String {
         let escaped = value.chars().enumerate().map(|(index, char)| match char {
             // An environment file would take it for the start of a quoted value.
-            '"' | '\'' if index == 0 && self.is_environment => format!("\\u{:04X}", u32::from(char)),
+            '"' | '\'' if index == 0 => format!("\\u{:04X}", u32::from(char)),
             // Compose's `env_file` interpolates `$`, and `docker run --env-file` would keep quotes or `$$`.
-            '$' if self.is_environment && !self.quotes => "\\u0024".to_owned(),
-            '=' | ':' | '#' | '!' => char.to_string(),
-            ' ' if index > 0 => char.to_string(),
-            _ => properties::escape(&char.to_string()),
+            '$' if !self.quotes => "\\u0024".to_owned(),
+            _ => char.to_string(),
         });
         escaped.collect()
     }

@@ -108,7 +108,7 @@ impl Situation<'_> {
                 (Step::Resume(group), _) => last.filter(|_| is_in(group)),
                 _ => None,
             });
-        let keeps_running = self.is_listening(node.id);
+        let keeps_running = self.is_listening(node.id) && history.step() != Some(Step::ConfirmHandOver);
         launches
             .skip_while(|launch| keeps_running && self.is_restarted(node.id, launch.into()))
             .collect()

@@ -1,6 +1,6 @@
 //! The state that follows from replaying the journal. The sequencer has no other durable state.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use kraft_bridge_health::BrokerMode;
@@ -44,6 +44,8 @@ pub(super) struct History {
     pub(super) outdated: Vec<NodeId>,
     /// The end and the batch of the last restart, if that was of half of the brokers. No batch of several is larger.
     pub(super) restarted_half: Option<(Timestamp, Vec<NodeId>)>,
+    /// The nodes that were started after the confirmation of the hand-over.
+    pub(super) handed_over: BTreeSet<NodeId>,
     pub(super) attempt: Attempt,
     pub(super) revert: Option<Revert>,
 }
@@ -72,6 +74,7 @@ impl History {
             repairs: Vec::new(),
             outdated: Vec::new(),
             restarted_half: None,
+            handed_over: BTreeSet::new(),
             attempt: Attempt::default(),
             revert: None,
         };
@@ -85,6 +88,7 @@ impl History {
         }
         history.end_run();
         history.fit_nodes(manifest);
+        history.migration.fit_hand_over(None);
         Ok(history)
     }
 
@@ -380,6 +384,9 @@ impl History {
                     self.set(&[launch.node], Process::Starting { since, has_failed });
                     self.launches.insert(launch.node, *launch);
                     self.outdated.retain(|node| *node != launch.node);
+                    if self.migration.has_confirmed_hand_over() {
+                        self.handed_over.insert(launch.node);
+                    }
                 }
             }
             Action::Run(..) | Action::Cluster(_) => {}

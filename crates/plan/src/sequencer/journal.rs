@@ -189,6 +189,10 @@ pub struct Position {
     pub is_finalize_in_doubt: bool,
     /// True if the start that ends the outage was attempted, but no broker is known to have run.
     pub is_start_in_doubt: bool,
+    /// True if only the hand-over remains, and it has changed nothing.
+    pub is_at_hand_over: bool,
+    /// True if the nodes are to start on ordinary definitions.
+    pub has_confirmed_hand_over: bool,
     /// The last launch of each node. A controller that was never started is missing.
     pub running: BTreeMap<NodeId, Launch>,
     /// The nodes that the plan has stopped or started, and that have not been ready since.
@@ -232,6 +236,8 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
             && history.attempt.has_requested_finalize
             && !history.attempt.is_past_rollback,
         is_start_in_doubt: history.is_start_in_doubt(),
+        is_at_hand_over: history.procedure().is_at_hand_over(),
+        has_confirmed_hand_over: history.procedure().has_confirmed_hand_over(),
         unchecked: down.iter().copied().filter(is_unchecked).collect(),
         down,
         revert: history.revert.map(|revert| revert.state),

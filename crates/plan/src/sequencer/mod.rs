@@ -21,6 +21,7 @@ mod comparisons;
 mod drift;
 mod effect;
 mod gates;
+mod hand_over;
 mod header;
 mod history;
 mod journal;

@@ -65,6 +65,8 @@ pub type NodeStates = BTreeMap<NodeId, NodeState>;
 pub enum NodeState {
     /// Its program runs, or is expected to start.
     Running,
+    /// Like [`NodeState::Running`], for a container with an ordinary definition in KRaft mode.
+    HandedOver,
     /// It stays stopped until a run starts it.
     Held,
     /// It is being shut down for a replacement, and may still run.

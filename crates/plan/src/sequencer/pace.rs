@@ -52,7 +52,12 @@ pub(super) struct Pacer {
 
 impl Pacer {
     pub(super) fn new(pace: Pace, manifest: &Manifest, history: &History) -> Result<Pacer, Rejection> {
-        if manifest.method == Method::Offline && (pace.limit.is_some() || !pace.interval.is_zero()) {
+        // The hand-over is a rolling restart, but a limit must not let the outage begin.
+        let has_invalid_limit =
+            pace.limit.is_some() && !(manifest.hands_over() && history.is_past_rollback());
+        if manifest.method == Method::Offline
+            && (has_invalid_limit || !(pace.interval.is_zero() || manifest.hands_over()))
+        {
             return Err(Rejection::Unsupported(
                 "an offline migration stops all brokers together; omit --limit and --interval",
             ));

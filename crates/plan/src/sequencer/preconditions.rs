@@ -103,6 +103,7 @@ impl Situation<'_> {
                 with_batches: !run.has_checked_brokers,
             }),
             Action::Stop(stopped) if self.precedes_takeover(stopped) => Some(Check::Monitoring),
+            _ if self.history.procedure().has_confirmed_hand_over() => None,
             _ if self.manifest.method == Method::Online || self.history.is_repairing() => None,
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {
                 (run.has_paused && !self.history.is_past_rollback()).then_some(Check::Capture)

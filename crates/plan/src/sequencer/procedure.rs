@@ -3,8 +3,8 @@
 //! A journal can span several builds, whose steps differ. Each run is replayed with the steps that it recorded.
 //! The progress carries over to another list by the changes alone, because checks can be repeated.
 
-use super::Goal;
 use super::step::Step;
+use super::{Goal, hand_over};
 
 #[derive(Clone, Debug)]
 pub(super) struct Procedure {
@@ -51,6 +51,7 @@ impl Procedure {
     /// Returns to the first check since the last change, in the `recorded` steps of a run, or else in this
     /// build's. The previous steps remain if the new ones do not begin with the changes that were made.
     pub(super) fn resume(&mut self, recorded: Option<&[Step]>) {
+        self.fit_hand_over(recorded);
         let steps = recorded.unwrap_or(&self.own_steps);
         if steps != self.steps
             && let Some(index) = self.resume_point_in(steps)
@@ -58,6 +59,28 @@ impl Procedure {
             (self.steps, self.resume_at) = (steps.to_vec(), index);
         }
         self.next = self.resume_at;
+    }
+
+    /// Adds the hand-over to a migration that is complete without it, or drops one that has not begun, as the `recorded`
+    /// steps or else this build's require.
+    pub(super) fn fit_hand_over(&mut self, recorded: Option<&[Step]>) {
+        let steps = recorded.unwrap_or(&self.own_steps);
+        let start = |steps: &[Step]| steps.iter().position(|step| *step == hand_over::CHECK);
+        self.next = match (start(&self.steps), start(steps)) {
+            (None, Some(start)) if self.step().is_none() => start,
+            (_, None) if self.is_at_hand_over() => steps.len(),
+            _ => return,
+        };
+        self.steps = steps.to_vec();
+        self.enter();
+    }
+
+    pub(super) fn is_at_hand_over(&self) -> bool {
+        self.steps.get(self.resume_at) == Some(&hand_over::CHECK)
+    }
+
+    pub(super) fn has_confirmed_hand_over(&self) -> bool {
+        self.steps[..self.next].contains(&Step::ConfirmHandOver)
     }
 
     fn resume_point_in(&self, steps: &[Step]) -> Option<usize> {
@@ -108,7 +131,7 @@ impl Procedure {
 
     pub(super) fn finish(&mut self, step: Step) {
         self.next += 1;
-        if !step.is_check() {
+        if !step.is_check() || self.step() == Some(hand_over::CHECK) {
             (self.resume_at, self.is_changing) = (self.next, false);
         }
     }

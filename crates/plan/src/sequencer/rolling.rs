@@ -24,6 +24,9 @@ pub(super) enum Part {
 
 impl Situation<'_> {
     pub(super) fn restart_brokers(&self, setup: Setup) -> Gate<Decision> {
+        if let Some(decision) = self.restart_needed_voter(setup)? {
+            return Ok(decision);
+        }
         let is_reverted = matches!(self.phase()?, Phase::RollingBack | Phase::RolledBack);
         if setup.stage == Stage::Migration && is_reverted {
             // After a manual rollback, the controllers accept no broker.
@@ -55,8 +58,11 @@ impl Situation<'_> {
         let (part, brokers) = self.next_batch(first, &pending, setup)?;
         match part {
             Part::Stop => {
-                let warnings = self.can_stop_brokers(&brokers)?.into_iter();
-                Ok(self.stop(&brokers, warnings.chain(self.rack_warning(&brokers))))
+                let mut warnings = vec![self.can_stop_brokers(&brokers)?, self.rack_warning(&brokers)];
+                for voter in select(&Group::Voters.ids(self.manifest), |id| brokers.contains(&id)) {
+                    warnings.push(self.can_stop_controller(voter)?);
+                }
+                Ok(self.stop(&brokers, warnings.into_iter().flatten()))
             }
             Part::Start => self.start_stopped_brokers(&brokers, setup),
             Part::Await => {
@@ -237,7 +243,7 @@ impl Situation<'_> {
         if !self.is_listening(node) && !self.controller(node).is_some_and(|state| state.is_caught_up) {
             return Ok(None);
         }
-        let controllers = Group::Controllers.ids(self.manifest);
+        let controllers = Group::Voters.ids(self.manifest);
         let mut others = controllers.iter().filter(|&&other| other != node);
         others.try_for_each(|&other| self.is_controller_ready(other))?;
         Ok((controllers.len() < 3).then(|| {
@@ -259,7 +265,7 @@ impl Situation<'_> {
         let history = self.history;
         let is_ahead = |launch: &Launch| launch.stage.mode() > setup.stage.mode();
         let has_setup = match history.goal() {
-            Goal::Migrate if history.outdated.contains(&node) => false,
+            Goal::Migrate if history.outdated.contains(&node) || self.awaits_hand_over(node) => false,
             Goal::Migrate if history.launches.get(&node).is_some_and(is_ahead) => true,
             Goal::Migrate if setup.stage == Stage::Upgrade && self.runs_release_of(node, setup) => true,
             Goal::RollBack

@@ -15,7 +15,7 @@ use super::policy::Policy;
 use super::stalled::Stalls;
 use super::step::{Group, Step};
 use super::table::Condition;
-use super::{Action, Goal, Observation, Options, Task};
+use super::{Action, Goal, Observation, Options, Task, hand_over};
 use crate::{Manifest, Method};
 
 /// The time that a node started by an earlier run has to create its process, before it is started again.
@@ -146,13 +146,21 @@ impl Situation<'_> {
         }
         self.are_ports_known(step)?;
         match step {
+            hand_over::CHECK | Step::ConfirmHandOver
+                if self.manifest.nodes.iter().all(|it| self.is_handed_over(it.id)) =>
+            {
+                Ok(Decision::Finish)
+            }
             Step::Cluster(operation) => Ok(Decision::Execute(Action::Cluster(operation), Vec::new())),
             Step::Run(task, group) => Ok(self.run(task, group)),
             Step::Await(condition) => self.holds(condition).map(|()| Decision::Finish),
             Step::Confirm => Ok(Decision::Confirm(self.question())),
             // The first confirmation has shown the findings.
-            Step::ConfirmFeatures if self.options.is_confirmed => Ok(Decision::Finish),
+            Step::ConfirmFeatures | Step::ConfirmHandOver if self.options.is_confirmed => {
+                Ok(Decision::Finish)
+            }
             Step::ConfirmFeatures => Ok(Decision::Confirm(self.features_question())),
+            Step::ConfirmHandOver => Ok(Decision::Confirm(self.hand_over_question())),
             Step::ConfirmOutage => Ok(Decision::Confirm(self.outage_question())),
             Step::Resume(group) => self.resume(group),
             Step::StopBrokers => self.stop_brokers(),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::row::{Row, change, check};
 use super::table::Condition;
-use super::{Launch, Operation, Task};
+use super::{Launch, Operation, Task, hand_over};
 use crate::restart::RestartPoint;
 use crate::{Manifest, Method, Node, Program, Stage, Upgrade};
 
@@ -20,6 +20,7 @@ pub(crate) enum Step {
     Confirm,
     ConfirmFeatures,
     ConfirmOutage,
+    ConfirmHandOver,
     StopBrokers,
     StopControllers,
     StartBrokers(Setup),
@@ -164,6 +165,7 @@ pub(crate) fn migration_steps(manifest: &Manifest, has_raised_protocol: bool) ->
             steps.extend(online_steps(manifest));
         }
     }
+    steps.extend(hand_over::steps(manifest));
     steps
 }
 
@@ -302,6 +304,8 @@ impl Step {
             Step::Confirm => check("Confirm the point of no return"),
             Step::ConfirmFeatures => check("Confirm the new feature levels")
                 .details("The cluster can keep the old levels until you trust the new release."),
+            Step::ConfirmHandOver => check("Confirm the hand-over")
+                .details("The remaining steps restart each node on its image's own entrypoint."),
             Step::ConfirmOutage => check("Confirm the outage"),
             Step::Resume(Group::Controllers) => change("Start the controllers again"),
             Step::Resume(_) => change("Start the brokers in KRaft mode again"),

@@ -176,6 +176,9 @@ steps! {
     UpgradeFeatures = "upgrade-features" => change("Enable the features of Kafka RELEASE")
         .details("Older brokers cannot join afterwards.")
         .retried(),
+    /// Containers: try the ordinary definitions, and show how they differ from the original ones.
+    CheckHandOver = "check-hand-over" => check("Check the definitions for the hand-over")
+        .details("Each image's entrypoint runs on a scratch volume, and must render the plan's settings."),
     /// Unregister the brokers that were removed from the plan. Succeeds if that is already done.
     Unregister = "unregister" => change("Unregister the removed brokers").retried(),
     /// An operation of a revert.

@@ -3,9 +3,16 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use anyhow::Context;
+use itertools::Itertools;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::{KafkaVersion, ReleaseLine};
+use kraft_bridge_node::kafka::apache_version;
+use kraft_bridge_plan::Program;
 use serde::{Deserialize, Serialize};
+
+use super::check::installation;
+use super::{Cluster, Deployment, Workload};
 
 /// The oldest release line of `apache/kafka`.
 const FIRST_PUBLISHED: ReleaseLine = (3, 7);
@@ -33,6 +40,9 @@ pub struct Images {
     target: Option<String>,
     /// By release line, such as `3.9`.
     releases: BTreeMap<String, String>,
+    /// The brokers' repository if it is cp-kafka, which then provides the default images.
+    #[serde(default)]
+    confluent: Option<String>,
 }
 
 impl FromStr for ImageChoice {
@@ -70,19 +80,115 @@ impl Images {
     /// Returns the image of the plan's target release.
     pub(crate) fn target(&self, release: Release) -> String {
         let chosen = self.target.as_ref().or(self.releases.get(release.name()));
-        chosen.cloned().unwrap_or_else(|| published(release.line()))
+        chosen.cloned().unwrap_or_else(|| self.published(release.line()))
     }
 
-    /// Returns the image of another release; `None` if none was chosen, and Apache Kafka has published none.
+    /// Returns the image of another release; `None` if none was chosen, and the vendor has published none.
     pub(super) fn other(&self, release: KafkaVersion) -> Option<String> {
         let chosen = self.releases.get(&release.to_string()).cloned();
-        chosen.or_else(|| (release.line() >= FIRST_PUBLISHED).then(|| published(release.line())))
+        let first = if self.confluent.is_some() {
+            (3, 0)
+        } else {
+            FIRST_PUBLISHED
+        };
+        chosen.or_else(|| (release.line() >= first).then(|| self.published(release.line())))
+    }
+
+    fn published(&self, line @ (major, minor): ReleaseLine) -> String {
+        let patch = PATCHES.iter().find(|row| row.0 == line).map_or(0, |row| row.1);
+        match &self.confluent {
+            // Confluent Platform 7 has Kafka 3, and 8 has Kafka 4.
+            Some(repository) => format!("{repository}:{}.{minor}.{patch}", major + 4),
+            None => format!("apache/kafka:{major}.{minor}.{patch}"),
+        }
     }
 }
 
-fn published(line: ReleaseLine) -> String {
-    let patch = PATCHES.iter().find(|row| row.0 == line).map_or(0, |row| row.1);
-    format!("apache/kafka:{}.{}.{patch}", line.0, line.1)
+impl Deployment {
+    /// Makes cp-kafka the default if the brokers run it. The other vendors' images end before Kafka 4.1.
+    pub fn keep_vendor(&mut self) {
+        let mut repositories = self.brokers.values().map(|it| repository(&it.image));
+        self.images.confluent = repositories
+            .find(|it| it.ends_with("/cp-kafka"))
+            .map(str::to_owned);
+    }
+
+    /// Returns the release in the chosen target image; `None` if there is none, or the checks will report it as unusable.
+    ///
+    /// # Errors
+    ///
+    /// Fails if that release cannot be the target.
+    pub fn release_of_target(&self) -> anyhow::Result<Option<Release>> {
+        let Some(image) = &self.images.target else {
+            return Ok(None);
+        };
+        let found = self
+            .location
+            .platform()
+            .gateway(image)
+            .and_then(|it| installation(&it.exec, None));
+        let Some(version) = found.ok().and_then(|it| apache_version(&it.version?)) else {
+            return Ok(None);
+        };
+        let (major, minor) = version.line().min(Release::NEWEST.line());
+        format!("{major}.{minor}")
+            .parse()
+            .map(Some)
+            .with_context(|| format!("the Kafka in {image} cannot be the target"))
+    }
+}
+
+impl Cluster<'_> {
+    /// Returns the first broker's workload for each new image that a migration starts.
+    pub(super) fn upgrades(&self) -> impl Iterator<Item = anyhow::Result<Workload>> {
+        let manifest = &self.plan.manifest;
+        manifest.brokers().take(1).flat_map(move |node| {
+            let programs = manifest
+                .programs(node)
+                .into_iter()
+                .sorted_by_key(|it| it.0)
+                .dedup_by(|a, b| a.0 == b.0);
+            programs
+                .filter(|it| it.0 != Program::KafkaOld)
+                .map(move |(program, stage)| self.workload(node.id, program, stage))
+        })
+    }
+
+    /// Returns each image with its purpose and any change of the vendor.
+    pub fn describe_images(&self) -> Vec<String> {
+        let old = self.deployment.brokers.values().map(|it| &it.image).unique();
+        let new = self.upgrades().flatten().map(
+            |Workload {
+                 node, image, program, ..
+             }| {
+                let purpose = if program == Program::KafkaNew {
+                    "at the end"
+                } else {
+                    "during the migration"
+                };
+                if repository(&image) == repository(&self.template(node).image) {
+                    return format!("{image} {purpose}");
+                }
+                let tools = if repository(&image).ends_with("apache/kafka") {
+                    ", with its tools in /opt/kafka/bin"
+                } else {
+                    ""
+                };
+                format!("{image} {purpose}; from another vendor{tools}")
+            },
+        );
+        old.map(|it| format!("{it} before the migration"))
+            .chain(new)
+            .collect()
+    }
+}
+
+/// Returns the name of an image without its tag and digest.
+pub(super) fn repository(image: &str) -> &str {
+    let name = image.split_once('@').map_or(image, |it| it.0);
+    name.rsplit_once(':')
+        .filter(|(_, tag)| !tag.contains('/'))
+        .map_or(name, |it| it.0)
 }
 
 #[cfg(test)]
@@ -103,6 +209,19 @@ mod tests {
         assert_eq!(images.other(KafkaVersion(3, 9, 0)).unwrap(), "apache/kafka:3.9.2");
         images.add(&["4.4=new:2".parse().unwrap()], Release::V4_4);
         assert_eq!(images.target(Release::V4_4), "new:2");
+    }
+
+    #[test]
+    fn cp_kafka_keeps_its_repository() {
+        let images = Images {
+            confluent: Some(repository("mirror:5000/cp-kafka:7.3.2@sha256:0").to_owned()),
+            ..Images::default()
+        };
+        assert_eq!(images.target(Release::V4_1), "mirror:5000/cp-kafka:8.1.1");
+        assert_eq!(
+            images.other(KafkaVersion(3, 4, 0)).unwrap(),
+            "mirror:5000/cp-kafka:7.4.0"
+        );
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod check;
 pub mod compose;
 pub mod deployment;
 mod exec;
+mod hand_over;
 pub mod images;
 pub mod inspect;
 mod json;

@@ -136,6 +136,8 @@ pub struct Workload {
     pub(crate) stage: Stage,
     /// True if the broker's own definition, with its image's entrypoint, would run the same.
     pub(crate) is_original: bool,
+    /// True if it is to get its ordinary definition. A node that has one keeps it for the final stage anyway.
+    pub(crate) hands_over: bool,
     pub(crate) image: String,
     pub(crate) user: User,
     /// The content of its properties file.

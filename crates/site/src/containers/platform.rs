@@ -100,6 +100,14 @@ pub trait Platform: Sync {
         Ok(())
     }
 
+    /// Generates the ordinary definitions, and runs the entrypoints of `nodes` on scratch volumes. Changes nothing.
+    /// Returns the diff from the original definitions, and the warnings.
+    fn try_hand_over(
+        &self,
+        cluster: &Cluster<'_>,
+        nodes: &[NodeId],
+    ) -> anyhow::Result<(String, Vec<Finding>)>;
+
     /// Removes what only a run needs, once it has reached its goal. Restarts no node.
     fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables>;
 }

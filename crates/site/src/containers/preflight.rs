@@ -7,7 +7,7 @@ use kraft_bridge_config::keys::SSL_KEYSTORE_LOCATION;
 use kraft_bridge_config::keystore::{covers_host, load_key_store, pem_certificates};
 use kraft_bridge_config::legacy::advertised_endpoints;
 use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, legacy_control_listener};
-use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::is_loopback;
@@ -59,7 +59,7 @@ impl Cluster<'_> {
                 )
             })
         {
-            findings.extend(self.unusable_image());
+            findings.extend(self.unusable_images()?);
         }
         findings.extend(
             manifest
@@ -103,18 +103,24 @@ impl Cluster<'_> {
         Ok((!names.is_empty()).then(|| format!("the definition of {} was overwritten", short_list(names))))
     }
 
-    /// Tries the target image for the first broker. `apply` tries it for every node.
-    fn unusable_image(&self) -> Option<Finding> {
-        let workload = self.workload(
-            *self.deployment.brokers.keys().next()?,
-            Program::KafkaNew,
-            Stage::Final,
-        );
-        let error = workload.and_then(|it| check_workload(self, &it)).err()?;
-        Some(image_blocker(
-            &self.deployment.images.target(self.plan.manifest.release),
-            &error,
-        ))
+    /// Tries each new image, and the hand-over, for the first broker. `apply` tries them for every node.
+    fn unusable_images(&self) -> anyhow::Result<Vec<Finding>> {
+        let mut findings = Vec::new();
+        for workload in self.upgrades() {
+            let workload = workload?;
+            if let Err(error) = check_workload(self, &workload) {
+                findings.push(image_blocker(&workload.image, &error));
+            } else if workload.program == Program::KafkaNew && self.plan.manifest.hands_over() {
+                // The migration itself does not depend on it.
+                findings.extend(
+                    self.check_hand_over(&[workload.node])
+                        .1
+                        .into_iter()
+                        .map(|it| it.with_severity(Severity::Warning)),
+                );
+            }
+        }
+        Ok(findings)
     }
 
     /// Reports a controller whose certificate, which is a broker's, does not name it.

@@ -115,7 +115,13 @@ impl Site for Containers<'_> {
         self.states.take();
         match verb {
             Verb::Stop => cluster.platform().stop(&cluster, &nodes),
-            Verb::Start => cluster.platform().start(&cluster, &self.workloads(services)?),
+            Verb::Start => {
+                let mut workloads = self.workloads(services)?;
+                for (workload, service) in workloads.iter_mut().zip(services) {
+                    workload.hands_over = service.hands_over;
+                }
+                cluster.platform().start(&cluster, &workloads)
+            }
         }
     }
 
@@ -207,6 +213,11 @@ impl Site for Containers<'_> {
             bail!("the revert was not checked, because ZooKeeper is not accepting connections\n{fix}");
         }
         Ok((!was_open).then_some(manual_start))
+    }
+
+    fn check_hand_over(&self) -> (String, Vec<Finding>) {
+        let nodes = self.hosts.plan.manifest.nodes.iter().map(|it| it.id);
+        self.cluster().check_hand_over(&nodes.collect_vec())
     }
 
     fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {

@@ -10,13 +10,13 @@ use kraft_bridge_node::kafka::jvm::{DEFAULT_TUNING, NO_DNS_CACHE};
 use kraft_bridge_node::kafka::variables::{
     HEAP, JMX_PORT, RMI_HOST, TUNING, controller_heap, is_exportable, variable_of,
 };
-pub(super) use kraft_bridge_node::kafka::variables::{JMX, LOG_DIR, OPTIONS, Variables, option};
+pub(super) use kraft_bridge_node::kafka::variables::{JMX, LOG_DIR, LOGGING, OPTIONS, Variables, option};
 
 /// Marks a process that kraft-bridge started, and lists the variables that a later plan must keep.
 pub(super) const CARRIED: &str = "KRAFT_BRIDGE_VARIABLES";
 
 /// A directory for Kafka's own logs that any user can create. `/tmp/kafka-logs` is the default for data.
-const LOG_DIR_DEFAULT: &str = "/tmp/kafka-server-logs";
+pub(super) const LOG_DIR_DEFAULT: &str = "/tmp/kafka-server-logs";
 /// Lets a newer Java start with the operator's options for a collector that it no longer has.
 const IGNORE_UNKNOWN: &str = "-XX:+IgnoreUnrecognizedVMOptions";
 
@@ -31,9 +31,9 @@ const READ_BY_JAVA: [&str; 6] = [
 ];
 /// Variables that describe the old container, or whose effect is on the command line.
 #[rustfmt::skip]
-const NOT_CARRIED: [&str; 12] = [
+const NOT_CARRIED: [&str; 13] = [
     "PATH", "HOSTNAME", "HOME", "PWD", "JAVA_HOME", "CLASSPATH", "EXTRA_ARGS", "JMX_PORT", "LD_PRELOAD",
-    "ALLOW_PLAINTEXT_LISTENER", LOG_DIR, CARRIED,
+    "ALLOW_PLAINTEXT_LISTENER", "CLUSTER_ID", LOG_DIR, CARRIED,
 ];
 /// Prefixes of the variables from which entrypoints render files.
 const ENTRYPOINT_PREFIXES: [&str; 5] = ["KAFKA_", "CONFLUENT_", "BITNAMI_", "LOG4J_", "ZOOKEEPER_"];

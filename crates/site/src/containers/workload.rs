@@ -1,11 +1,11 @@
 //! Decides what a node's container runs.
 //!
-//! A node starts with Kafka's own script. An image's entrypoint would render another file, and format an empty
+//! Until the hand-over, a node starts with Kafka's own script. An image's entrypoint would render another file, and format an empty
 //! directory if the volume were missing.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use itertools::Itertools;
@@ -17,7 +17,7 @@ use kraft_bridge_protocol::{NodeId, properties};
 
 use super::model::Storage;
 use super::transfer::Files;
-use super::{Broker, Cluster, Location, Workload, bundle, variables};
+use super::{Broker, CONTROLLER_VOLUME, Cluster, Location, Workload, bundle, variables};
 
 /// A script that does nothing until SIGTERM, which process 1 ignores unless it has a handler.
 pub(super) const HOLD: &str = "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait $!; done";
@@ -40,6 +40,12 @@ impl<'a> Cluster<'a> {
     /// Returns the broker whose user, networks and mounts a node gets: itself, or else the first one.
     pub(crate) fn template(&self, node: NodeId) -> &'a Broker {
         self.template_entry(node).1
+    }
+
+    /// Returns the directories with a node's data.
+    pub(super) fn log_dirs(&self, node: NodeId) -> Vec<PathBuf> {
+        let broker = self.deployment.brokers.get(&node);
+        broker.map_or(vec![CONTROLLER_VOLUME.into()], |it| it.log_dirs.clone())
     }
 
     pub(super) fn template_entry(&self, node: NodeId) -> (&'a NodeId, &'a Broker) {
@@ -81,6 +87,7 @@ impl<'a> Cluster<'a> {
             program,
             stage,
             is_original: program == Program::KafkaOld && broker.origin.is_repeatable && is_rendered,
+            hands_over: false,
             image: self.image(broker, program)?,
             user: broker.user.clone(),
             config,
@@ -92,6 +99,11 @@ impl<'a> Cluster<'a> {
     /// Returns the workload that a broker ran before the migration.
     pub(super) fn original_workload(&self, broker: NodeId) -> anyhow::Result<Workload> {
         self.workload(broker, Program::KafkaOld, Stage::Original)
+    }
+
+    /// Returns the workload that a node runs at the end, on Apache Kafka.
+    pub(super) fn final_workload(&self, node: NodeId) -> anyhow::Result<Workload> {
+        self.workload(node, Program::KafkaNew, Stage::Final)
     }
 
     fn image(&self, broker: &Broker, program: Program) -> anyhow::Result<String> {
@@ -211,6 +223,7 @@ mod tests {
             program: Program::KafkaOld,
             stage: Stage::Original,
             is_original: false,
+            hands_over: false,
             environment: environment(&broker, Program::KafkaOld, true),
             image: broker.image,
             user: broker.user,

@@ -113,6 +113,10 @@ pub(crate) fn refresh_plan(
         .accepted
         .iter()
         .filter(|it| it.is_lasting() && !plan.manifest.accepted.contains(it));
+    // Another image may support the hand-over.
+    new.manifest.accepted.retain(|it| {
+        request.images.is_empty() || it.code() != kraft_bridge_diagnostics::Code::HandOverUnavailable
+    });
     new.manifest.accepted.extend(lasting.cloned());
     let cluster = seen.outdated.is_none().then_some(&seen.cluster);
     let unwritten = Plan {

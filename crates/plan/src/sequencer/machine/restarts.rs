@@ -139,7 +139,7 @@ impl Sequencer {
     fn returning_nodes(&self, has_failed: bool) -> Vec<NodeId> {
         let timeout = self.options.timeout.unwrap_or(RETURN_TIMEOUT).min(RETURN_TIMEOUT);
         let may_return = |id: &NodeId| match self.watch.states.get(id) {
-            Some(NodeState::Running | NodeState::Replacing) => true,
+            Some(NodeState::Running | NodeState::HandedOver | NodeState::Replacing) => true,
             Some(NodeState::Held) => false,
             state => self.watch.were_up.contains(id) && (state.is_some() || has_failed),
         };

@@ -12,6 +12,7 @@ mod cluster;
 mod driver;
 mod dry_runs;
 mod faults;
+mod hand_over;
 mod journals;
 mod mismatches;
 mod mutants;

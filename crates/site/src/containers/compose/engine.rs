@@ -202,6 +202,10 @@ impl Container {
         self.config_mount().is_some()
     }
 
+    pub(super) fn is_handed_over(&self) -> bool {
+        super::definition::is_handed_over(&serde_json::json!({"environment": self.config["Env"]}))
+    }
+
     pub(super) fn is_held(&self) -> bool {
         strings(&self.config["Entrypoint"]).any(|word| word == HOLD)
     }

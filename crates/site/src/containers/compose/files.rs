@@ -90,6 +90,20 @@ impl Project {
             .context("cannot decode `docker compose config`")
     }
 
+    /// Like [`Project::resolve`], for other contents of the files.
+    pub(super) fn resolve_texts(&self, texts: &[String]) -> anyhow::Result<Value> {
+        let mut drafts = Vec::new();
+        for text in texts {
+            let mut draft = tempfile::NamedTempFile::new().context("cannot create a temporary file")?;
+            draft
+                .write_all(text.as_bytes())
+                .map_err(FileError::at(draft.path(), "write"))?;
+            drafts.push(draft);
+        }
+        let paths = drafts.iter().map(|draft| draft.path().to_owned()).collect_vec();
+        self.resolve(&paths).context("Compose rejects the edited files")
+    }
+
     /// Returns the documents as they were before `service` became managed or was removed.
     pub(super) fn saved(&self, service: &str) -> anyhow::Result<Option<Vec<Value>>> {
         let path = self.saved_path(service)?;
@@ -173,21 +187,56 @@ impl ComposeFiles<'_> {
         Ok(atomic_file::replace_with_mode(&path, &content, FILE_MODE)?)
     }
 
+    /// Returns true if a service has an ordinary definition in KRaft mode, which may be held.
+    pub(super) fn is_handed_over(&self, service: &str) -> bool {
+        // The owner may have moved the variables. Any edit fails if Compose rejects the files.
+        let resolved = || {
+            self.project
+                .resolve(&self.project.files)
+                .is_ok_and(|it| definition::is_handed_over(&it["services"][service]))
+        };
+        self.parts(service).any(definition::is_handed_over)
+            || (self.parts(service).any(|it| !it["env_file"].is_null()) && resolved())
+    }
+
+    /// Returns the documents with the owner's definition of a broker in ZooKeeper mode.
+    pub(super) fn before_migration(&self, service: &str) -> anyhow::Result<Vec<Value>> {
+        let is_changed = self.is_managed(service) || self.is_handed_over(service);
+        Ok(self
+            .project
+            .saved(service)?
+            .filter(|_| is_changed)
+            .unwrap_or_else(|| self.unedited.clone()))
+    }
+
+    /// Returns the texts before this plan's first edit.
+    pub(super) fn original_texts(&self) -> Result<Vec<String>, FileError> {
+        let read = |(path, text): (&PathBuf, &String)| {
+            Ok(if_exists(fs::read_to_string(path))
+                .map_err(FileError::at(path, "read"))?
+                .unwrap_or_else(|| text.clone()))
+        };
+        self.project
+            .original_paths()
+            .iter()
+            .zip(&self.texts)
+            .map(read)
+            .collect()
+    }
+
+    pub(super) fn new_texts(&self) -> anyhow::Result<Vec<String>> {
+        let mut texts = self.texts.clone();
+        for (index, (text, original)) in texts.iter_mut().zip(self.original_texts()?).enumerate() {
+            if self.documents[index] != self.unedited[index] {
+                *text = text::rewrite(text, &original, &self.documents[index])?;
+            }
+        }
+        Ok(texts)
+    }
+
     /// Returns the new texts, if Compose accepts them and reads the services that were not edited as before.
     pub(super) fn render(&self) -> anyhow::Result<Vec<String>> {
-        let (mut texts, mut drafts) = (self.texts.clone(), Vec::new());
-        for (index, (text, original)) in texts.iter_mut().zip(self.project.original_paths()).enumerate() {
-            if self.documents[index] != self.unedited[index] {
-                let earlier =
-                    if_exists(fs::read_to_string(&original)).map_err(FileError::at(&original, "read"))?;
-                *text = text::rewrite(text, earlier.as_ref().unwrap_or(text), &self.documents[index])?;
-            }
-            let directory = atomic_file::parent(&self.project.files[index]);
-            let mut draft = tempfile::NamedTempFile::new().context("cannot create a temporary file")?;
-            draft
-                .write_all(text.as_bytes())
-                .map_err(FileError::at(draft.path(), "write"))?;
-            drafts.push(draft);
+        for directory in self.project.files.iter().map(|it| atomic_file::parent(it)) {
             rustix::fs::access(directory, rustix::fs::Access::WRITE_OK).with_context(|| {
                 format!(
                     "cannot write to {}; run kraft-bridge as its owner",
@@ -195,11 +244,8 @@ impl ComposeFiles<'_> {
                 )
             })?;
         }
-        let paths = drafts.iter().map(|draft| draft.path().to_owned()).collect_vec();
-        let after = self
-            .project
-            .resolve(&paths)
-            .context("Compose rejects the edited files")?;
+        let texts = self.new_texts()?;
+        let after = self.project.resolve_texts(&texts)?;
         for (name, before) in entries(&self.project.resolve(&self.project.files)?["services"]) {
             let mut pairs = self.documents.iter().zip(&self.unedited);
             let is_edited = pairs.any(|(new, old)| new["services"][name] != old["services"][name]);

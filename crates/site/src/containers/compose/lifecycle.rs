@@ -8,7 +8,7 @@ use kraft_bridge_protocol::NodeId;
 use super::engine::Container;
 use super::files::WriteOrder;
 use super::services::{manage, pin};
-use super::{Project, controller_services, definition, service_names};
+use super::{Project, controller_services, definition, hand_over, service_names};
 use crate::containers::exec::output;
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Cluster, Workload};
@@ -26,7 +26,7 @@ pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -
     let mut files = project.read()?;
     pin(cluster, &mut files)?;
     for (node, service) in nodes.iter().zip(&services) {
-        if !files.parts(service).all(definition::is_managed) {
+        if !files.parts(service).all(definition::is_managed) && !files.is_handed_over(service) {
             manage(cluster, &mut files, &cluster.original_workload(*node)?)?;
         }
         files.parts_mut(service).for_each(definition::hold);
@@ -83,7 +83,20 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
     pin(cluster, &mut files)?;
     for (workload, service) in workloads.iter().zip(&services) {
         project.engine.image(&workload.image)?;
-        if workload.is_original && !files.is_managed(service) {
+        let is_handed_over = files.is_handed_over(service);
+        if cluster.starts_ordinarily(workload, is_handed_over) {
+            if is_handed_over {
+                files.parts_mut(service).for_each(definition::resume);
+            } else {
+                // This ends the hold of the health check.
+                manage(cluster, &mut files, workload)?;
+                hand_over::apply(cluster, &mut files, workload.node)?;
+            }
+            continue;
+        }
+        if is_handed_over {
+            manage(cluster, &mut files, workload)?;
+        } else if workload.is_original && !files.is_managed(service) {
             continue;
         }
         match project.saved(service)? {
@@ -121,7 +134,7 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
 pub(super) fn remove_controllers(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<()> {
     let (services, mut files) = (controller_services(cluster)?, project.read()?);
     for service in &services {
-        if files.is_managed(service) {
+        if files.is_managed(service) || files.is_handed_over(service) {
             files
                 .defining(service)
                 .for_each(|document| definition::remove_controller(document, service));
@@ -129,7 +142,7 @@ pub(super) fn remove_controllers(project: &Project, cluster: &Cluster<'_>) -> an
     }
     files.write(WriteOrder::OverrideFirst)?;
     for container in project.containers_of(&services)? {
-        if container.is_managed() {
+        if container.is_managed() || container.is_held() {
             project.engine.run(&["rm", "--force", &container.id])?;
         }
     }

@@ -2,15 +2,18 @@
 //!
 //! The user's Compose files are the only record of what each node runs, so `docker compose up` keeps the phase. A
 //! *managed* service starts its program directly, from an immutable directory with its secrets. One edit of a file
-//! therefore switches the image and the configuration together.
+//! therefore switches the image and the configuration together. The hand-over makes it *ordinary* again.
 
 mod check;
 mod definition;
 mod discover;
 mod engine;
+mod environment;
 mod files;
+mod hand_over;
 mod idle;
 mod lifecycle;
+mod ordinary;
 mod restore;
 mod secrets;
 mod services;
@@ -241,6 +244,7 @@ impl Platform for Project {
                     let log = self.engine.last_log_lines(container);
                     NodeState::Exited(format!("service {service} {failure}. Its log ends with:\n{log}"))
                 }
+                Some((container, _)) if container.is_handed_over() => NodeState::HandedOver,
                 _ => NodeState::Running,
             };
             states.insert(node.id, state);
@@ -249,7 +253,20 @@ impl Platform for Project {
     }
 
     fn restore_zookeeper(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+        hand_over::copy_originals(
+            &hand_over::originals(cluster),
+            &self.private_directory()?,
+            &self.originals,
+        )?;
         zookeeper::restore(self, cluster)
+    }
+
+    fn try_hand_over(
+        &self,
+        cluster: &Cluster<'_>,
+        nodes: &[NodeId],
+    ) -> anyhow::Result<(String, Vec<Finding>)> {
+        hand_over::try_all(self, cluster, nodes)
     }
 
     fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables> {
@@ -259,14 +276,31 @@ impl Platform for Project {
         } else {
             zookeeper::remove(self, cluster)?
         };
-        let settings = definition::config_directories(&self.read()?.documents, &self.directory);
-        Ok(Deliverables {
+        let files = self.read()?;
+        let mut deliverables = Deliverables {
             public: self.files.clone(),
-            secret: vec![self.directory.join(PRIVATE_DIRECTORY)],
-            settings,
+            settings: definition::config_directories(&files.documents, &self.directory),
             originals: Some(self.originals.clone()),
-            hosts: None,
             findings,
-        })
+            ..Deliverables::default()
+        };
+        if !deliverables.settings.is_empty() {
+            deliverables.secret.push(self.directory.join(PRIVATE_DIRECTORY));
+        }
+        let secrets = ordinary::SECRETS_DIRECTORY;
+        if files.texts.iter().any(|it| it.contains(secrets)) {
+            deliverables.next.push(format!("back up {secrets}, which the nodes need. Commit it too: Git takes only the examples for a new clone"));
+        }
+        if !uses_zookeeper && deliverables.settings.is_empty() {
+            hand_over::copy_originals(
+                &self.private_directory()?,
+                &hand_over::originals(cluster),
+                &self.originals,
+            )?;
+            deliverables.next.push(format!(
+                "Kafka no longer needs {PRIVATE_DIRECTORY}; delete it with the plan"
+            ));
+        }
+        Ok(deliverables)
     }
 }

@@ -6,20 +6,32 @@ use kraft_bridge_plan::quoted;
 use serde_json::Value;
 
 use super::Project;
-use super::definition::{hold, is_managed, volume_names};
-use super::engine::{Container, is_anonymous_volume};
+use super::definition::{hold, is_handed_over, is_managed, volume_names};
+use super::engine::is_anonymous_volume;
 use super::files::WriteOrder;
 use super::services::pin;
 use crate::containers::Cluster;
 use crate::containers::json::entries;
 
-/// Returns the services that are managed in the `last` written documents, but not in the `current` ones.
+/// Returns the services that kraft-bridge has defined in the `last` written documents, but not in the `current` ones.
+/// The owner may change an ordinary service in any way, unless that returns a broker to ZooKeeper.
 pub(super) fn overwritten<'a>(current: &[Value], last: &'a [Value]) -> Vec<&'a str> {
-    let lost = current.iter().zip(last).flat_map(|(current, last)| {
-        entries(&last["services"])
-            .filter(|(name, service)| is_managed(service) && !is_managed(&current["services"][name]))
+    let is_migrated = |service: &Value| is_managed(service) || is_handed_over(service);
+    let pairs = current.iter().zip(last).flat_map(|(current, last)| {
+        entries(&last["services"]).map(move |(name, service)| (name, service, &current["services"][name]))
     });
-    lost.map(|(name, _)| name.as_str()).sorted().dedup().collect()
+    let lost = pairs
+        .filter(|(_, last, now)| is_migrated(last) && !is_migrated(now))
+        .collect_vec();
+    let is_reset = lost.iter().any(|(_, last, now)| {
+        is_managed(last) || now["environment"].to_string().contains("ZOOKEEPER_CONNECT")
+    });
+    lost.iter()
+        .filter(|_| is_reset)
+        .map(|it| it.0.as_str())
+        .sorted()
+        .dedup()
+        .collect()
 }
 
 pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<()> {
@@ -36,7 +48,7 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
         );
     }
     let mut containers = project.containers_of(&services)?;
-    containers.retain(Container::is_managed);
+    containers.retain(|it| it.is_managed() || it.is_handed_over());
     let (intact, others): (Vec<_>, Vec<_>) = services
         .into_iter()
         .partition(|service| containers.iter().any(|it| it.service() == *service));

@@ -113,7 +113,7 @@ pub(super) fn variable_names(container: &Container) -> anyhow::Result<Vec<String
     Ok(variables::exported(&script))
 }
 
-fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
+pub(super) fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
     fs::set_permissions(path, Permissions::from_mode(mode)).map_err(FileError::at(path, "set the mode of"))
 }
 

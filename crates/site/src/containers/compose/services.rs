@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::definition::{self, DEPENDENCY_KEYS, Launch};
 use super::files::ComposeFiles;
-use super::{BUNDLE_MOUNT, broker_services, secrets, service_name, temporary, zookeeper};
+use super::{BUNDLE_MOUNT, broker_services, ordinary, secrets, service_name, temporary, zookeeper};
 use crate::containers::json::{items, push};
 use crate::containers::workload::CONFIG;
 use crate::containers::{Cluster, Workload};
@@ -21,7 +21,7 @@ pub(super) fn pin(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>) -> anyhow
     let project = files.project;
     let mut services = broker_services(cluster);
     services.extend(project.zookeepers.keys().map(String::as_str));
-    services.retain(|service| !files.is_managed(service));
+    services.retain(|service| !files.is_managed(service) && !files.is_handed_over(service));
     for container in project.containers_of(&services)? {
         let service = container.service();
         let mut mounts = project.engine.used_mounts(&container);
@@ -61,7 +61,9 @@ pub(super) fn manage(
 ) -> anyhow::Result<()> {
     let project = files.project;
     let service = service_name(cluster, workload.node)?;
-    if !files.is_managed(service) {
+    if files.is_handed_over(service) {
+        files.parts_mut(service).for_each(ordinary::remove_mounts);
+    } else if !files.is_managed(service) {
         take_over(cluster, files, workload)?;
     }
     let needs_bundle = workload.program == Program::KraftBridge;

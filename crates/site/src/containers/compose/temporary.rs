@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_plan::{Program, Stage};
+
 use kraft_bridge_protocol::NodeId;
 
 use super::definition::{BUNDLE_VOLUME, controller_volume, holds_data, is_private};
@@ -80,7 +80,7 @@ pub(super) fn for_task(
     node: NodeId,
 ) -> anyhow::Result<TaskContainer> {
     // Tasks read the final configuration in every phase.
-    let workload = cluster.workload(node, Program::KafkaNew, Stage::Final)?;
+    let workload = cluster.final_workload(node)?;
     let service = service_name(cluster, node)?;
     let container = match project.container(service)? {
         Some(container) => container,

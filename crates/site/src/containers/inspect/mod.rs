@@ -133,6 +133,9 @@ impl Broker {
         if self.origin.is_generated {
             self.image.clone_from(&earlier.image);
             self.origin = earlier.origin.clone();
+            // The Log4j file of the new image does not fit the old one.
+            self.environment
+                .retain(|name, value| name != variables::LOGGING || !value.contains("-Dlog4j2."));
             // A revert needs the stores and variables that only the ZooKeeper settings refer to.
             self.files = chain(earlier.files.clone(), take(&mut self.files)).collect();
             self.environment = chain(earlier.environment.clone(), take(&mut self.environment)).collect();
@@ -188,7 +191,7 @@ fn environment(process: &KafkaProcess, settings: &Settings, chosen: &[String]) -
     Ok(environment)
 }
 
-fn jaas_file(environment: &Variables) -> Option<PathBuf> {
+pub(super) fn jaas_file(environment: &Variables) -> Option<PathBuf> {
     let mut options = [variables::OPTIONS, "JDK_JAVA_OPTIONS", "JAVA_TOOL_OPTIONS"].into_iter();
     let path = options
         .find_map(|name| variables::option(environment.get(name)?, "-Djava.security.auth.login.config="))?;
@@ -245,7 +248,8 @@ fn read_origin(candidate: &Candidate, process: &KafkaProcess, settings: Settings
     let name = &process.host_name;
     let is_random = name.len() == 12 && name.chars().all(|it| it.is_ascii_hexdigit());
     let is_repeatable = !(is_random && settings.values().any(|value| value.contains(name)));
-    let is_generated = process.variables.contains_key(variables::CARRIED);
+    let is_generated = process.variables.contains_key(variables::CARRIED)
+        || settings.get(PROCESS_ROLES).is_some_and(|it| !it.is_empty());
     Ok(Origin {
         home: installation.home,
         version: installation.version,

@@ -57,7 +57,10 @@ impl StatefulSet {
     /// As for [`StatefulSet::open`].
     pub fn refresh(&mut self) -> anyhow::Result<()> {
         let snapshot = self.snapshot(Role::Broker)?;
-        if snapshot.set.is_some() && snapshot.state()? == State::of(&self.original["spec"]["template"])? {
+        if snapshot.set.is_some()
+            && !snapshot.is_handed_over()
+            && snapshot.state()? == State::of(&self.original["spec"]["template"])?
+        {
             let Kubectl { context, namespace } = &self.kubectl;
             *self = StatefulSet::open(name(&self.original), Some(namespace), Some(context))?;
         }

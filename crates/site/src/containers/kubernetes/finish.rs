@@ -4,15 +4,18 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_files::atomic_file::parent;
+use kraft_bridge_plan::quoted;
 use serde_json::{Value, json};
 
+use super::hand_over::OWN_TEMPLATE;
 use super::kubectl::Pending;
-use super::manifests::{dependencies, zookeeper_references};
+use super::manifests::{KINDS, dependencies, zookeeper_references};
 use super::object::{is_observed, is_terminating, manifest, name, pod_spec, reference};
 use super::pods::Snapshot;
-use super::state::State;
+use super::state::{State, controller_bundle};
 use super::{CLUSTER_LABEL, ROLE_LABEL, Role, StatefulSet};
-use crate::containers::json::text;
+use crate::containers::json::{remove, text};
 use crate::containers::{Cluster, Deliverables};
 
 pub(super) const REVISION_LABEL: &str = "controller-revision-hash";
@@ -37,21 +40,35 @@ impl StatefulSet {
                 sets.push(self.finish_set(cluster, Role::Controller)?);
             }
         }
-        let objects = self.kubectl.list(&["statefulsets,deployments,pods,services"])?;
+        let (objects, release) = (
+            self.kubectl.list(&[KINDS])?,
+            self.helm_release()?.filter(|_| !is_restored),
+        );
         self.remove_unused_secrets(&objects)?;
-        let (public, secret) = self.write_manifests(cluster, &sets, &objects)?;
-        let mut findings = not_restarted(&self.snapshot_in(Role::Broker, &objects))?;
+        let (public, secret) = self.write_manifests(cluster, &sets, &objects, release.as_ref())?;
+        let directory = quoted(parent(&public));
+        let mut next = Vec::from_iter(
+            release
+                .iter()
+                .flat_map(|it| it.instructions(&self.kubectl, &directory)),
+        );
         if !is_restored {
-            findings.extend(super::check::helm_ownership(&sets[0]));
+            next.push(format!(
+                "move {directory} out of the plan, and deploy BOTH files: pruning deletes what is missing. \
+                 ZooKeeper is in neither; keep it for as long as you may need `revert`"
+            ));
+            next.push(format!("delete secret/{} with the plan", self.backup_name()));
         }
+        let mut findings = not_restarted(&self.snapshot_in(Role::Broker, &objects))?;
         if uses_zookeeper {
             findings.extend(not_restored(&sets[0])?);
         } else {
             findings.extend(zookeeper_references(&objects));
         }
         Ok(Deliverables {
-            public,
-            secret,
+            public: vec![public],
+            secret: vec![secret],
+            next,
             settings: Vec::new(),
             originals: Some(originals),
             hosts: None,
@@ -63,6 +80,9 @@ impl StatefulSet {
     fn finish_set(&self, cluster: &Cluster<'_>, role: Role) -> anyhow::Result<Value> {
         let snapshot = self.snapshot(role)?;
         let live = snapshot.set.as_ref();
+        if let Some(live) = live.filter(|_| snapshot.is_handed_over()) {
+            return self.finish_hand_over(cluster, role, live);
+        }
         // The strategy is written last, so such a set is finished or was never changed.
         if let Some(live) =
             live.filter(|set| set["spec"]["updateStrategy"]["type"] != "OnDelete" && !is_terminating(set))
@@ -85,19 +105,39 @@ impl StatefulSet {
                 self.kubectl.advice(&format!("delete pod/{name}"))
             );
         }
-        let mut strategy = self.original["spec"]["updateStrategy"].clone();
         let set = if state.pods.values().all(|pod| pod.is_original) {
             self.restored(live)
         } else {
-            // Pods below the partition would be created from the template of before the migration.
-            if strategy["type"] == "RollingUpdate" {
-                strategy["rollingUpdate"]["partition"] = json!(0);
-            }
             self.definition(role, &state, live)?
         };
-        let mut set = manifest(&self.write_set(cluster, &set, live)?);
+        self.enable_updates(cluster, role, &self.write_set(cluster, &set, live)?)
+    }
+
+    fn finish_hand_over(&self, cluster: &Cluster<'_>, role: Role, live: &Value) -> anyhow::Result<Value> {
+        if live["metadata"]["annotations"][OWN_TEMPLATE].is_null() {
+            return Ok(live.clone());
+        }
+        for pod in self
+            .members(cluster, role)?
+            .keys()
+            .filter(|_| role == Role::Controller)
+        {
+            let exec = self.kubectl.exec(pod, &self.container, &[]);
+            exec.run(&["rm", "-rf", &controller_bundle().to_string_lossy()])?;
+        }
+        self.enable_updates(cluster, role, live)
+    }
+
+    /// Restores the update strategy of a set with its final template.
+    fn enable_updates(&self, cluster: &Cluster<'_>, role: Role, set: &Value) -> anyhow::Result<Value> {
         self.relabel(cluster, role)?;
+        let (mut set, mut strategy) = (manifest(set), self.original["spec"]["updateStrategy"].clone());
+        // Pods below the partition would be created from the template of before the migration.
+        if strategy["type"] == "RollingUpdate" && pod_spec(&set) != pod_spec(&self.original) {
+            strategy["rollingUpdate"]["partition"] = json!(0);
+        }
         set["spec"]["updateStrategy"] = strategy;
+        remove(&mut set["metadata"]["annotations"], &[OWN_TEMPLATE]);
         self.kubectl.write(&["replace", "--save-config"], &set)
     }
 
@@ -137,20 +177,24 @@ impl StatefulSet {
         })
     }
 
-    /// Deletes the controllers' set and Service. Their claims remain.
+    /// Deletes the controllers' set, Service and budget. Their claims remain.
     fn remove_controllers(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {
         let snapshot = self.snapshot(Role::Controller)?;
-        if let (Some(set), Some(state)) = (&snapshot.set, snapshot.state()?) {
+        if let Some(set) = &snapshot.set {
             ensure!(
-                state.pods.values().all(|pod| pod.is_held),
+                snapshot
+                    .state()?
+                    .is_some_and(|it| it.pods.values().all(|pod| pod.is_held)),
                 "{} has a controller that was not stopped; check with `kraft-bridge status` that no broker uses \
                  it, and delete the set",
                 reference(set)
             );
             self.release_claims(cluster, set)?;
         }
-        self.kubectl
-            .delete(&["statefulsets,services", &self.selector("controller")])?;
+        self.kubectl.delete(&[
+            "statefulsets,services,poddisruptionbudgets",
+            &self.selector("controller"),
+        ])?;
         let find = || Ok(self.kubectl.list(&["pods", &self.selector("controller")])?.pop());
         self.kubectl
             .wait_until_none(cluster.timeout, "has not shut down", find)

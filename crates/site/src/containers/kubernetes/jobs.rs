@@ -15,7 +15,7 @@ use super::sets::CONTROLLER_CLAIM;
 use super::state::{Assignment, State};
 use super::store::first_workload;
 use super::tasks::BUNDLE_NAME;
-use super::template::{release_requests, shell};
+use super::template::{name_pod, release_requests, shell};
 use super::{Role, StatefulSet};
 use crate::containers::json::{push, text};
 use crate::containers::{Cluster, TaskContainer, Workload};
@@ -99,14 +99,7 @@ impl StatefulSet {
             pods: [(pod.to_owned(), assignment)].into(),
             ..State::default()
         });
-        for variable in spec["containers"][0]["env"].as_array_mut().into_iter().flatten() {
-            if variable
-                .pointer("/valueFrom/fieldRef/fieldPath")
-                .is_some_and(|path| path == "metadata.name")
-            {
-                *variable = json!({"name": variable["name"], "value": pod});
-            }
-        }
+        name_pod(&mut spec["containers"][0], pod);
         spec
     }
 
@@ -115,7 +108,14 @@ impl StatefulSet {
         let (role, pod) = self.locate(cluster, node)?;
         let snapshot = self.snapshot(role)?;
         let Some(assignment) = snapshot.assignment(&pod)? else {
-            return self.start_trial(cluster, &first_workload(cluster, role, node)?);
+            return self.start_trial(
+                cluster,
+                &first_workload(
+                    cluster,
+                    role == Role::Controller || snapshot.is_handed_over(),
+                    node,
+                )?,
+            );
         };
         let host = snapshot
             .pod(&pod)
@@ -133,7 +133,7 @@ impl StatefulSet {
     }
 
     /// Runs a pod until it is unused. Kubernetes then deletes the Job, and with it the pod and the `secret`.
-    fn start_job(
+    pub(super) fn start_job(
         &self,
         job: &str,
         mut spec: Value,
@@ -213,6 +213,6 @@ impl StatefulSet {
     }
 }
 
-fn job_name() -> anyhow::Result<String> {
+pub(super) fn job_name() -> anyhow::Result<String> {
     Ok(format!("kraft-bridge-{:08x}", getrandom::u32()?))
 }

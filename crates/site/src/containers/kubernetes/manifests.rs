@@ -10,13 +10,28 @@ use kraft_bridge_files::atomic_file::{self, FileError};
 use kraft_bridge_files::private;
 use serde_json::{Value, json};
 
-use super::object::{manifest, mentions_zookeeper, pod_spec, reference, selects};
+use super::StatefulSet;
+use super::hand_over::is_handed_over;
+use super::helm::Release;
+use super::object::{manifest, mentions_zookeeper, name, pick, pod_spec, readable, reference, selects};
+use super::pods::POD_LABEL;
 use super::template::FILES_VOLUME;
-use super::{ROLES, StatefulSet};
+use crate::containers::hand_over::is_secret;
 use crate::containers::json::{entries, items, text};
 use crate::containers::{Cluster, yaml};
 
 pub(super) const ZOOKEEPER_PORT: u16 = 2181;
+/// The kinds of objects that the manifests can contain, and pods.
+pub(super) const KINDS: &str = "statefulsets,deployments,pods,services,serviceaccounts,roles,rolebindings,\
+    poddisruptionbudgets,networkpolicies.networking.k8s.io,configmaps,secrets";
+/// The labels that together identify a chart in a release.
+const CHART_LABELS: [&str; 4] = [
+    "app.kubernetes.io/instance",
+    "app.kubernetes.io/name",
+    "release",
+    "app",
+];
+const NAMESPACE_DEFAULTS: [&str; 2] = ["serviceaccount/default", "configmap/kube-root-ca.crt"];
 const PUBLIC_MODE: u32 = 0o644;
 const SECRETS_FILE: &str = "secrets.yaml";
 
@@ -32,43 +47,95 @@ impl StatefulSet {
         Ok(directory)
     }
 
-    /// Writes `sets` with their Services among `objects`, and their ConfigMaps and Secrets. Returns the public and the
-    /// private files.
+    /// Writes `sets` with all that their pods and clients need. Returns the public and the private file.
     pub(super) fn write_manifests(
         &self,
         cluster: &Cluster<'_>,
         sets: &[Value],
         objects: &[Value],
-    ) -> anyhow::Result<(Vec<PathBuf>, Vec<PathBuf>)> {
-        let pods = ROLES.map(|role| self.snapshot_in(role, objects).pods).concat();
-        let services = objects.iter().filter(|object| {
-            let labels = &object["spec"]["selector"];
-            let is_selected =
-                |pod: &Value| selects(&json!({"matchLabels": labels}), &pod["metadata"]["labels"]);
-            object["kind"] == "Service" && labels.is_object() && pods.iter().any(is_selected)
+        release: Option<&Release>,
+    ) -> anyhow::Result<(PathBuf, PathBuf)> {
+        // The cluster has the current version of each of the chart's objects, unless its kind was not listed.
+        let charted = release.into_iter().flat_map(Release::kafka_objects).collect_vec();
+        let all = sets
+            .iter()
+            .chain(objects)
+            .chain(charted.iter().copied())
+            .unique_by(|it| reference(it))
+            .collect_vec();
+        let mut needed = all.clone();
+        needed.retain(|it| {
+            self.belongs_to(sets, it) || charted.iter().any(|other| reference(other) == reference(it))
         });
+        // A revert needs what the original set refers to.
+        let used = BTreeSet::from_iter(
+            needed
+                .iter()
+                .copied()
+                .chain([&self.original])
+                .flat_map(dependencies),
+        );
+        let exported = all.into_iter().filter(|it| {
+            // Applying a copy would undo a renewal.
+            let (metadata, is_token) = (
+                &it["metadata"],
+                it["type"] == "kubernetes.io/service-account-token",
+            );
+            let is_generated = is_token
+                || !metadata["ownerReferences"].is_null()
+                || !metadata["annotations"]["cert-manager.io/certificate-name"].is_null();
+            (needed.contains(it) || used.contains(&reference(it)))
+                && !is_generated
+                && !NAMESPACE_DEFAULTS.contains(&reference(it).as_str())
+        });
+        // kubectl applies the objects in this order.
+        let exported = exported
+            .map(readable)
+            .sorted_by_key(|it| (pod_spec(it).is_object(), reference(it)));
         // Charts also put passwords into ConfigMaps.
-        let mut data = Vec::new();
-        for reference in sets.iter().flat_map(dependencies).sorted().dedup() {
-            data.extend(self.kubectl.get(&reference)?);
-        }
-        // Applying a copy would undo a renewal.
-        data.retain(|object| {
-            let metadata = &object["metadata"];
-            metadata["ownerReferences"].is_null()
-                && metadata["annotations"]["cert-manager.io/certificate-name"].is_null()
-        });
-        let (private_sets, public_sets): (Vec<_>, Vec<_>) =
-            sets.iter().partition(|set| may_contain_secret(set));
+        let (private_objects, public_objects): (Vec<_>, Vec<_>) = exported
+            .partition(|it| matches!(text(&it["kind"]), "Secret" | "ConfigMap") || may_contain_secret(it));
         let directory = cluster.plan.path.join("manifests");
         let (public, private) = (directory.join("kafka.yaml"), directory.join(SECRETS_FILE));
-        write(&public, services.chain(public_sets), PUBLIC_MODE)?;
+        write(&public, public_objects.iter(), PUBLIC_MODE)?;
         atomic_file::replace(
             &directory.join(".gitignore"),
             format!("{SECRETS_FILE}\n").as_bytes(),
         )?;
-        write(&private, data.iter().chain(private_sets), private::FILE_MODE)?;
-        Ok((vec![public], vec![private]))
+        write(&private, private_objects.iter(), private::FILE_MODE)?;
+        Ok((public, private))
+    }
+
+    /// Returns true if an object is one of `sets`, applies to their pods, or has the labels of the brokers' chart.
+    fn belongs_to(&self, sets: &[Value], object: &Value) -> bool {
+        let spec = &object["spec"];
+        let selector = match text(&object["kind"]) {
+            "Pod" => return false,
+            "StatefulSet" => return sets.contains(object),
+            "Service" => json!({"matchLabels": spec["selector"]}),
+            "PodDisruptionBudget" => spec["selector"].clone(),
+            "NetworkPolicy" => spec["podSelector"].clone(),
+            _ => Value::Null,
+        };
+        let applies = |set: &Value| {
+            let (mut labels, pod) = (
+                set["spec"]["template"]["metadata"]["labels"].clone(),
+                &selector["matchLabels"][POD_LABEL],
+            );
+            if text(pod).rsplit_once('-').is_some_and(|it| it.0 == name(set)) {
+                labels[POD_LABEL] = pod.clone();
+            }
+            let is_account = |it: &Value| {
+                it["kind"] == "ServiceAccount" && it["name"] == pod_spec(set)["serviceAccountName"]
+            };
+            // A policy for all pods belongs to the namespace.
+            (selects(&selector, &labels) && !selects(&selector, &Value::Null))
+                || items(&object["subjects"]).any(is_account)
+        };
+        let chart = pick(&self.original["metadata"]["labels"], &CHART_LABELS);
+        let is_of_chart = chart.to_string().contains("kafka")
+            && selects(&json!({"matchLabels": chart}), &object["metadata"]["labels"]);
+        sets.iter().any(applies) || (is_of_chart && !is_of_zookeeper(object))
     }
 }
 
@@ -85,7 +152,7 @@ fn write<'a>(path: &Path, objects: impl Iterator<Item = &'a Value>, mode: u32) -
     )?)
 }
 
-/// Returns the references of the Secrets and ConfigMaps that any part of an object uses.
+/// Returns the references of the Secrets, ConfigMaps, accounts and Roles that any part of an object uses.
 pub(super) fn dependencies(value: &Value) -> BTreeSet<String> {
     let mut found: BTreeSet<String> = items(value).flat_map(dependencies).collect();
     for (key, field) in entries(value) {
@@ -93,6 +160,11 @@ pub(super) fn dependencies(value: &Value) -> BTreeSet<String> {
         match key.trim_end_matches("Ref").trim_end_matches("Key") {
             kind @ ("secret" | "configMap") => {
                 found.extend(name.map(|name| format!("{}/{name}", kind.to_lowercase())))
+            }
+            "serviceAccountName" => found.extend([format!("serviceaccount/{}", text(field))]),
+            "role" if field["kind"] == "Role" => found.extend(name.map(|name| format!("role/{name}"))),
+            "imagePullSecrets" => {
+                found.extend(items(field).map(|it| format!("secret/{}", text(&it["name"]))))
             }
             _ => found.extend(dependencies(field)),
         }
@@ -103,7 +175,10 @@ pub(super) fn dependencies(value: &Value) -> BTreeSet<String> {
 /// Returns the containers that kraft-bridge did not define.
 fn foreign_containers(workload: &Value) -> impl Iterator<Item = &Value> {
     let spec = pod_spec(workload);
-    let all = items(&spec["containers"]).chain(items(&spec["initContainers"]));
+    let own = usize::from(is_handed_over(&workload["spec"]["template"]));
+    let all = items(&spec["containers"])
+        .skip(own)
+        .chain(items(&spec["initContainers"]));
     all.filter(|container| !items(&container["volumeMounts"]).any(|mount| mount["name"] == FILES_VOLUME))
 }
 
@@ -117,7 +192,11 @@ pub(super) fn may_contain_secret(set: &Value) -> bool {
         "livenessProbe",
         "startupProbe",
     ];
-    foreign_containers(set).any(|container| {
+    let mut own =
+        items(&pod_spec(set)["containers"][0]["env"]).map(|it| (text(&it["name"]), text(&it["value"])));
+    own.any(|(name, value)| {
+        is_secret(name, value) && !value.contains("$(") && !value.trim_end().ends_with(" required;")
+    }) || foreign_containers(set).any(|container| {
         let literals = items(&container["env"]).filter(|variable| variable["value"].is_string());
         let content = literals
             .chain(fields.map(|field| &container[field]))
@@ -127,6 +206,10 @@ pub(super) fn may_contain_secret(set: &Value) -> bool {
             .iter()
             .any(|word| content.contains(word))
     })
+}
+
+pub(super) fn is_of_zookeeper(object: &Value) -> bool {
+    name(object).contains("zookeeper") || runs_zookeeper(object)
 }
 
 /// Returns true if a set's pods are ZooKeeper servers.

@@ -12,6 +12,8 @@
 mod check;
 mod discover;
 mod finish;
+mod hand_over;
+mod helm;
 mod jobs;
 mod kubectl;
 mod manifests;
@@ -40,6 +42,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use self::hand_over::{is_handed_over, own_template};
 use self::kubectl::Kubectl;
 use self::object::{is_terminating, name, named, pod_spec};
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup, bundle};
@@ -239,6 +242,12 @@ impl Platform for StatefulSet {
             if pods.is_empty() {
                 continue;
             }
+            if let Some(live) = self.snapshot(role)?.set
+                && cluster.starts_ordinarily(&workloads[0], own_template(&live)?.is_some())
+            {
+                self.start_ordinarily(cluster, role, &live, &pods)?;
+                continue;
+            }
             let state = self.update(cluster, role, |state| {
                 for workload in workloads {
                     let (own, pod) = self.locate(cluster, workload.node)?;
@@ -263,13 +272,26 @@ impl Platform for StatefulSet {
                 let state = match snapshot.pod(&name) {
                     Some(pod) if is_terminating(pod) => NodeState::Replacing,
                     _ if assignments.get(&name).is_some_and(|it| it.is_held) => NodeState::Held,
-                    Some(pod) => self.failure(pod)?.map_or(NodeState::Running, NodeState::Exited),
+                    Some(pod) => match self.failure(pod)? {
+                        Some(failure) => NodeState::Exited(failure),
+                        None if is_handed_over(pod) => NodeState::HandedOver,
+                        None => NodeState::Running,
+                    },
+                    None if snapshot.is_handed_over() => NodeState::HandedOver,
                     None => NodeState::Running,
                 };
                 states.insert(id, state);
             }
         }
         Ok(states)
+    }
+
+    fn try_hand_over(
+        &self,
+        cluster: &Cluster<'_>,
+        nodes: &[NodeId],
+    ) -> anyhow::Result<(String, Vec<Finding>)> {
+        self.try_templates(cluster, nodes)
     }
 
     fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables> {

@@ -59,6 +59,50 @@ pub(super) fn manifest(object: &Value) -> Value {
     manifest
 }
 
+/// Returns an object as its owner would write it: without the API server's defaults, and without Helm's marks.
+pub(super) fn readable(object: &Value) -> Value {
+    let mut object = manifest(object);
+    let metadata = &mut object["metadata"];
+    remove(
+        &mut metadata["labels"],
+        &["app.kubernetes.io/managed-by", "helm.sh/chart", "heritage"],
+    );
+    remove(
+        &mut metadata["annotations"],
+        &[
+            "meta.helm.sh/release-name",
+            "meta.helm.sh/release-namespace",
+            "deployment.kubernetes.io/revision",
+        ],
+    );
+    remove_defaults(metadata);
+    if matches!(text(&object["kind"]), "StatefulSet" | "Deployment" | "Service") {
+        remove_defaults(&mut object["spec"]);
+    }
+    object
+}
+
+fn remove_defaults(value: &mut Value) {
+    value
+        .as_array_mut()
+        .into_iter()
+        .flatten()
+        .for_each(remove_defaults);
+    if let Some(map) = value.as_object_mut() {
+        map.values_mut().for_each(remove_defaults);
+        map.retain(|key, value| !value.is_null() && !DEFAULTS.contains(&(key, &value.to_string())));
+    }
+}
+
+/// The fields that the API server adds, with their values in JSON.
+#[rustfmt::skip]
+const DEFAULTS: [(&str, &str); 13] = [
+    ("annotations", "{}"), ("labels", "{}"), ("resources", "{}"), ("defaultMode", "420"), ("dnsPolicy", r#""ClusterFirst""#),
+    ("internalTrafficPolicy", r#""Cluster""#), ("revisionHistoryLimit", "10"), ("schedulerName", r#""default-scheduler""#),
+    ("sessionAffinity", r#""None""#), ("status", r#"{"phase":"Pending"}"#), ("successThreshold", "1"),
+    ("terminationMessagePath", r#""/dev/termination-log""#), ("terminationMessagePolicy", r#""File""#),
+];
+
 /// Returns true if a label selector matches `labels`.
 pub(super) fn selects(selector: &Value, labels: &Value) -> bool {
     let holds = |expression: &Value| {

@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn permission_is_missing_unless_listed_or_allowed_on_request() {
         let rules = json!([
-            {"apiGroups": ["", "apps"], "resources": ["*"], "verbs": ["*"]},
+            {"apiGroups": ["", "apps", "policy"], "resources": ["*"], "verbs": ["*"]},
             {"apiGroups": ["batch"], "resources": ["jobs"], "verbs": ["*"], "resourceNames": ["other"]},
         ]);
         let finding = |denied: &str| {

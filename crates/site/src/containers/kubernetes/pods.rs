@@ -7,6 +7,7 @@ use anyhow::bail;
 use kraft_bridge_network::clock::Clock;
 use serde_json::Value;
 
+use super::hand_over::is_handed_over;
 use super::kubectl::Pending;
 use super::object::{is_observed, is_terminating, name, named, reference};
 use super::state::{Assignment, State};
@@ -14,6 +15,7 @@ use super::{Role, StatefulSet};
 use crate::containers::Cluster;
 use crate::containers::json::{items, text};
 
+pub(super) const POD_LABEL: &str = "statefulset.kubernetes.io/pod-name";
 const SIGNAL_INTERVAL: Duration = Duration::from_secs(15);
 /// The reasons of a waiting container that show a failed attempt.
 const FAILURE_REASONS: [&str; 5] = [
@@ -33,6 +35,11 @@ pub(super) struct Snapshot {
 impl Snapshot {
     pub(super) fn is_empty(&self) -> bool {
         self.set.is_none() && self.pods.is_empty()
+    }
+
+    /// Returns true if the template is ordinary, and in KRaft mode.
+    pub(super) fn is_handed_over(&self) -> bool {
+        self.set.iter().any(|it| is_handed_over(&it["spec"]["template"]))
     }
 
     pub(super) fn pod(&self, wanted: &str) -> Option<&Value> {
@@ -59,7 +66,7 @@ impl StatefulSet {
     pub(super) fn snapshot_in(&self, role: Role, objects: &[Value]) -> Snapshot {
         let set = self.set_name(role);
         let is_member = |object: &&Value| {
-            let pod = text(&object["metadata"]["labels"]["statefulset.kubernetes.io/pod-name"]);
+            let pod = text(&object["metadata"]["labels"][POD_LABEL]);
             object["kind"] == "Pod" && pod.rsplit_once('-').is_some_and(|(owner, _)| owner == set)
         };
         Snapshot {
@@ -79,7 +86,7 @@ impl StatefulSet {
     }
 
     /// Replaces those of `pods` that do not match `state`. Returns when the held ones have no program, and the others'
-    /// containers have started.
+    /// containers have started. A pod without an assignment is to be ordinary.
     pub(super) fn converge(
         &self,
         cluster: &Cluster<'_>,
@@ -97,23 +104,27 @@ impl StatefulSet {
             }
             let is_slow = signalled.elapsed() > SIGNAL_INTERVAL;
             let mut pending = None;
-            for (name, assignment) in state.pods.iter().filter(|(name, _)| pods.contains(name)) {
+            for name in pods {
+                let assignment = state.pods.get(name);
+                let is_held = assignment.is_some_and(|it| it.is_held);
                 let Some(pod) = snapshot.pod(name) else {
-                    if !assignment.is_held {
+                    if !is_held {
                         pending = Some(Pending(set.clone(), "lacks a pod"));
                     }
                     continue;
                 };
                 let container = self.active_container(pod)?;
                 // A pod that failed earlier would wait for up to five minutes before its next attempt.
-                if !assignment.is_met_by(pod)? || is_first && failed_container(pod, &container).is_some() {
+                if !assignment.map_or(Ok(is_handed_over(pod)), |it| it.is_met_by(pod))?
+                    || is_first && failed_container(pod, &container).is_some()
+                {
                     if !is_terminating(pod) {
                         self.terminate(cluster, pod)?;
                     } else if is_slow {
                         self.unblock_shutdown(pod, &container)?;
                     }
                     pending = Some(Pending(reference(pod), "has not shut down"));
-                } else if !assignment.is_held && !is_running(pod, &container) {
+                } else if !is_held && !is_running(pod, &container) {
                     if let Some(failure) = self.failure(pod)? {
                         bail!(failure);
                     }

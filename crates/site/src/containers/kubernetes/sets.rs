@@ -4,6 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
 use serde_json::{Value, json};
 
+use super::hand_over::{OWN_TEMPLATE, own_template};
 use super::object::{manifest, pick, pod_spec, reference, retain};
 use super::state::{ANNOTATION, State};
 use super::template::Base;
@@ -28,14 +29,13 @@ impl StatefulSet {
         state: &State,
         live: Option<&Value>,
     ) -> anyhow::Result<Value> {
-        let (mut set, mut base) = match role {
-            Role::Broker => (self.restored(live), self.broker_base()),
-            Role::Controller => (
-                self.controller_set(state, live),
-                self.controller_base(state, live),
-            ),
+        let mut set = match role {
+            Role::Broker => self.restored(live),
+            Role::Controller => self.controller_set(state, live),
         };
-        self.add_probes(role, state, &mut base.container);
+        if let Some(own) = own_template(live.unwrap_or(&Value::Null))? {
+            set["metadata"]["annotations"][OWN_TEMPLATE] = own.to_string().into();
+        }
         if role == Role::Broker
             && let Some(claim) = set.pointer_mut(CLAIM_METADATA)
         {
@@ -43,7 +43,7 @@ impl StatefulSet {
                 "rejects the definition from before the migration".into();
         }
         let spec = &mut set["spec"];
-        spec["template"]["spec"] = base.render(state);
+        spec["template"]["spec"] = self.base(role, state, live).render(state);
         spec["template"]["metadata"]["annotations"][ANNOTATION] = serde_json::to_string(state)?.into();
         spec["updateStrategy"] = json!({"type": "OnDelete"});
         // With OrderedReady, one held pod would keep the following ones from being created.
@@ -52,6 +52,16 @@ impl StatefulSet {
             policy["whenDeleted"] = "Retain".into();
         }
         Ok(set)
+    }
+
+    /// Returns the pod of a set with its probes.
+    pub(super) fn base(&self, role: Role, state: &State, live: Option<&Value>) -> Base {
+        let mut base = match role {
+            Role::Broker => self.broker_base(),
+            Role::Controller => self.controller_base(state, live),
+        };
+        self.add_probes(role, state, &mut base.container);
+        base
     }
 
     /// Returns the brokers' set with its original pods, but without automatic restarts.

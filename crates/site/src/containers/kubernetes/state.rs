@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::StatefulSet;
+use super::hand_over::is_handed_over;
 use super::object::name;
 use crate::containers::json::text;
 use crate::containers::workload::CONFIG;
@@ -89,7 +90,7 @@ impl Assignment {
     /// Returns true if `pod` need not be replaced for this assignment.
     pub(super) fn is_met_by(&self, pod: &Value) -> anyhow::Result<bool> {
         let Some(state) = State::of(pod)? else {
-            return Ok(self.is_original && !self.is_held);
+            return Ok(self.is_original && !self.is_held && !is_handed_over(pod));
         };
         Ok(state.pods.get(name(pod)).is_some_and(|own| {
             let is_same = own.secret == self.secret && own.image == self.image && own.command == self.command;

@@ -3,10 +3,11 @@
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::ensure;
-use kraft_bridge_plan::{Program, Stage};
+
 use kraft_bridge_protocol::NodeId;
 use serde_json::Value;
 
+use super::hand_over::is_handed_over;
 use super::object::{is_terminating, manifest, name, pod_spec, reference};
 use super::pods::Snapshot;
 use super::sets::{RETENTION, with_immutable_fields};
@@ -74,8 +75,11 @@ impl StatefulSet {
         state.pods.retain(|pod, _| members.contains_key(pod));
         for (pod, node) in members {
             if !state.pods.contains_key(&pod) {
-                let mut assignment = self.store_files(cluster, &first_workload(cluster, role, node)?)?;
-                assignment.is_held = role == Role::Controller || has_changed && snapshot.pod(&pod).is_none();
+                let is_migrated = snapshot.is_handed_over() || snapshot.pod(&pod).is_some_and(is_handed_over);
+                let workload = first_workload(cluster, is_migrated || role == Role::Controller, node)?;
+                let mut assignment = self.store_files(cluster, &workload)?;
+                assignment.is_held =
+                    !is_migrated && (role == Role::Controller || has_changed && snapshot.pod(&pod).is_none());
                 state.pods.extend([(pod, assignment)]);
             }
         }
@@ -87,7 +91,9 @@ impl StatefulSet {
         let mut pods = Vec::new();
         if brokers.state()?.is_none() && self.has_original_template(brokers) {
             for pod in &brokers.pods {
-                if Assignment::of(pod)?.is_some_and(|own| own.is_held || !own.is_original) {
+                if is_handed_over(pod)
+                    || Assignment::of(pod)?.is_some_and(|own| own.is_held || !own.is_original)
+                {
                     pods.push(name(pod).to_owned());
                 }
             }
@@ -185,10 +191,15 @@ impl StatefulSet {
     }
 }
 
-/// Returns the workload of a node that kraft-bridge has not started.
-pub(super) fn first_workload(cluster: &Cluster<'_>, role: Role, node: NodeId) -> anyhow::Result<Workload> {
-    match role {
-        Role::Broker => cluster.original_workload(node),
-        Role::Controller => cluster.workload(node, Program::KafkaNew, Stage::Final),
+/// Returns the workload of a node without an assignment.
+pub(super) fn first_workload(
+    cluster: &Cluster<'_>,
+    is_kraft: bool,
+    node: NodeId,
+) -> anyhow::Result<Workload> {
+    if is_kraft {
+        cluster.final_workload(node)
+    } else {
+        cluster.original_workload(node)
     }
 }

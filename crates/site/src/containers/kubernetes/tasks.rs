@@ -7,6 +7,7 @@ use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
+use super::hand_over::is_handed_over;
 use super::kubectl::Pending;
 use super::object::{name, named, reference};
 use super::pods::{failed_container, is_running};
@@ -67,7 +68,8 @@ impl StatefulSet {
 
     /// Ensures that a dedicated controller has a pod. A new one is held.
     pub(super) fn create_controller(&self, cluster: &Cluster<'_>, pod: &str) -> anyhow::Result<()> {
-        if self.snapshot(Role::Controller)?.assignment(pod)?.is_none() {
+        let snapshot = self.snapshot(Role::Controller)?;
+        if !snapshot.is_handed_over() && snapshot.assignment(pod)?.is_none() {
             self.update(cluster, Role::Controller, |_| Ok(()))?;
         }
         Ok(())
@@ -103,8 +105,8 @@ impl StatefulSet {
         };
         let exec = self.task_exec(name(pod), &active, scratch);
         let bundle = match role {
-            Role::Broker => Path::new(scratch).join(BUNDLE_NAME),
-            Role::Controller => controller_bundle(),
+            Role::Controller if !is_handed_over(pod) => controller_bundle(),
+            _ => Path::new(scratch).join(BUNDLE_NAME),
         };
         let task = TaskContainer {
             exec,

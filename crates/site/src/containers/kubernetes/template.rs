@@ -74,24 +74,7 @@ impl StatefulSet {
             spec: full,
             mut container,
         } = self.broker_base();
-        let kept = [
-            "automountServiceAccountToken",
-            "dnsConfig",
-            "enableServiceLinks",
-            "hostAliases",
-            "hostUsers",
-            "imagePullSecrets",
-            "nodeSelector",
-            "runtimeClassName",
-            "securityContext",
-            "serviceAccountName",
-            "tolerations",
-            "volumes",
-        ];
-        let mut spec = pick(&full, &kept);
-        spec["affinity"] = pick(&full["affinity"], &["nodeAffinity"]);
-        // The default would change the mode of every file, even while a broker uses the volume.
-        spec["securityContext"]["fsGroupChangePolicy"] = "OnRootMismatch".into();
+        let spec = keep_alone(&full);
         remove(&mut container, &["ports"]);
         Base { spec, container }
     }
@@ -180,7 +163,7 @@ impl Base {
     }
 
     /// Adds the groups that the old image's `/etc/group` gave to the user.
-    fn add_groups(&mut self, state: &State) {
+    pub(super) fn add_groups(&mut self, state: &State) {
         for Assignment { user, .. } in state.pods.values() {
             for group in user.supplementary_groups() {
                 let context = &self.spec["securityContext"];
@@ -213,9 +196,11 @@ pub(super) fn shell(script: &str) -> Value {
     json!(["sh", "-c", escape(script)])
 }
 
-/// Protects a text from the kubelet, which expands `$$` and `$(NAME)`.
-fn escape(text: &str) -> String {
-    let parts = text.split("$$").map(|part| part.replace("$(", "$$("));
+/// Protects a text from the kubelet, which expands `$$` and `$(NAME)`. It leaves a shell's arithmetic alone.
+pub(super) fn escape(text: &str) -> String {
+    let parts = text
+        .split("$$")
+        .map(|part| part.replace("$(", "$$(").replace("$$((", "$(("));
     itertools::join(parts, "$$$$")
 }
 
@@ -266,4 +251,39 @@ fn files_volume(state: &State) -> Value {
         json!({"secret": {"name": assignment.secret, "items": items.collect::<Value>()}})
     });
     json!({"name": FILES_VOLUME, "projected": {"sources": sources.collect::<Value>()}})
+}
+
+/// Returns the parts of a pod's specification that another pod can have too.
+pub(super) fn keep_alone(full: &Value) -> Value {
+    let kept = [
+        "automountServiceAccountToken",
+        "dnsConfig",
+        "enableServiceLinks",
+        "hostAliases",
+        "hostUsers",
+        "imagePullSecrets",
+        "nodeSelector",
+        "runtimeClassName",
+        "securityContext",
+        "serviceAccountName",
+        "tolerations",
+        "volumes",
+    ];
+    let mut spec = pick(full, &kept);
+    spec["affinity"] = pick(&full["affinity"], &["nodeAffinity"]);
+    // The default would change the mode of every file, even while a broker uses the volume.
+    spec["securityContext"]["fsGroupChangePolicy"] = "OnRootMismatch".into();
+    spec
+}
+
+/// Gives a temporary container the name of `pod` in its variables.
+pub(super) fn name_pod(container: &mut Value, pod: &str) {
+    for variable in container["env"].as_array_mut().into_iter().flatten() {
+        if variable
+            .pointer("/valueFrom/fieldRef/fieldPath")
+            .is_some_and(|path| path == "metadata.name")
+        {
+            *variable = json!({"name": variable["name"], "value": pod});
+        }
+    }
 }

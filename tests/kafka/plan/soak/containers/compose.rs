@@ -6,8 +6,8 @@ use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
     APPLY, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC, assert_contains,
-    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, latest_version,
-    wait_for_output, wait_until_rejected,
+    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, assert_retention,
+    latest_version, wait_for_output, wait_until_rejected,
 };
 
 const PROJECT: &str = "--compose compose.yaml";
@@ -35,10 +35,20 @@ fn anonymous_volume_migrates_offline_and_reverts() {
         !processes.contains("kafka.Kafka"),
         "`up` started the stopped broker"
     );
+    // This ends as version 0.2.0 did.
+    host.kraft_bridge(&format!("{APPLY} --yes --accept hand-over-unavailable"), 0);
+    host.kraft_bridge(
+        &format!("plan --refresh plan --image apache/kafka:{KAFKA_NEWEST}"),
+        0,
+    );
+    let before = start_times(&host);
+    assert_contains(&host.kraft_bridge(APPLY, 1), "+      KAFKA_PROCESS_ROLES: ");
+    assert_eq!(start_times(&host), before, "the hand-over was not confirmed");
     host.kraft_bridge(&format!("{APPLY} --yes"), 0);
     host.kraft_bridge("verify plan", 0);
     let migration = traffic.finish();
 
+    assert_clone_starts(&host, "", "1001");
     assert_result_survives_down(&host);
     assert_served(&host, &[migration]);
     assert_version(&host, &["kafka"], KAFKA_NEWEST);
@@ -70,7 +80,8 @@ fn tls_brokers_migrate_online_after_a_rollback() {
     );
     let (volumes, others) = (host.run(VOLUMES), other_containers(&host));
     let traffic = Traffic::start(&host, "first-attempt", &writers);
-    host.kraft_bridge(PLAN_ONLINE, 0);
+    let original = host.read_public("compose.yaml");
+    assert_contains(&host.kraft_bridge(PLAN_ONLINE, 0), "cp-kafka:8.");
 
     // One broker then runs the new release in KRaft mode, and two run the old one.
     assert_contains(
@@ -101,9 +112,25 @@ fn tls_brokers_migrate_online_after_a_rollback() {
     for expected in ["[zookeeper-still-referenced]", "topic-browser", "watchdog"] {
         assert_contains(&output, expected);
     }
+    let file = host.read_public("compose.yaml");
+    for mark in ["<<: *broker", "<<: *settings", "# "] {
+        assert_eq!(
+            file.matches(mark).count(),
+            original.matches(mark).count(),
+            "{mark} in {file}"
+        );
+    }
+    assert_clone_starts(&host, ".env secrets kafka-private", "1 2 3");
+    host.shell("rm -r .kraft-bridge && echo RETENTION_HOURS=720 >>.env");
     assert_result_survives_down(&host);
-    assert_served(&host, &[first, second]);
+    assert_retention(&host, 2, "720");
     assert_version(&host, &brokers, KAFKA_NEWEST);
+
+    host.kraft_bridge("plan --refresh plan", 0);
+    host.kraft_bridge(REVERT, 0);
+    assert_served(&host, &[first, second]);
+    assert_version(&host, &brokers, KAFKA_3_9);
+    assert_retention(&host, 2, "720");
     assert_none_deleted(&volumes, &host.run(VOLUMES));
     wait_for_output(&others, || other_containers(&host));
 }
@@ -216,6 +243,23 @@ fn assert_result_survives_down(host: &Host) {
     down_and_up(host);
     host.kraft_bridge(WAIT_IN_SYNC, 0);
     assert_contains(&host.kraft_bridge("status plan", 0), "finalized");
+}
+
+/// Stops the project, and starts a clone on empty volumes. It gets only what Git tracks, and the files with `secrets`.
+fn assert_clone_starts(host: &Host, secrets: &str, brokers: &str) {
+    host.run("docker compose down --remove-orphans");
+    // The pinned volume would not exist on another engine.
+    let output = host.shell(&format!(
+        "git init -q && git add -A && git checkout-index -a --prefix=../clone/ && test -z \"$(git ls-files '*/*.env')\"
+        for path in {secrets}; do cp -a $path ../clone; done
+        cd ../clone && sed -i -E '/ name: .{{64}}/d' compose.yaml
+        export COMPOSE_PROJECT_NAME=clone-$$
+        trap 'docker compose logs >../logs/clone.log; docker compose down --volumes --timeout 1' EXIT
+        {UP} --wait $(docker compose config --services | grep -v watchdog)
+        docker compose exec -T clients client create
+        docker compose exec -T clients client brokers"
+    ));
+    assert_eq!(output.lines().last(), Some(brokers));
 }
 
 fn down_and_up(host: &Host) {

@@ -64,6 +64,13 @@ impl Host {
         output
     }
 
+    /// Like [`Host::run`], for a shell script that ends at its first failure.
+    pub(super) fn shell(&self, script: &str) -> String {
+        let path = self.dir.join("script.sh");
+        fs::write(&path, script).unwrap();
+        self.run(&format!("sh -ex {}", path.display()))
+    }
+
     /// Runs kraft-bridge and returns its stdout and stderr. It must exit with `status`, and print no secret.
     #[track_caller]
     pub(super) fn kraft_bridge(&self, arguments: &str, status: i32) -> String {

@@ -9,8 +9,8 @@ use serde_json::json;
 use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
     APPLY, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC, assert_contains,
-    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, latest_version,
-    wait_for_output, wait_until_rejected,
+    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, assert_retention,
+    latest_version, wait_for_output, wait_until_rejected,
 };
 
 const CLAIMS: &str =
@@ -18,12 +18,13 @@ const CLAIMS: &str =
 /// Selects the pods of the brokers and the controllers.
 const NODES: &str = "-l statefulset.kubernetes.io/pod-name,app!=zookeeper";
 const MANIFESTS: &str = "plan/manifests/kafka.yaml";
-const SECRETS: &str = "plan/manifests/secrets.yaml";
 
 #[test]
 #[ignore = "soak test"]
 fn sasl_set_migrates_online_while_pods_are_deleted() {
     let host = Host::start("kubernetes-online", "bitnami-chart");
+    // kubectl prunes only the objects that it has applied.
+    host.run("kubectl apply -f chart/templates");
     let claims = host.run(CLAIMS);
     let traffic = Traffic::start(&host, "migration", &["send", "change"]);
     host.kraft_bridge("plan --statefulset kafka --method online --output plan", 0);
@@ -34,22 +35,22 @@ fn sasl_set_migrates_online_while_pods_are_deleted() {
     let mut rng = fastrand::Rng::with_seed(seed);
     run_with_deletions(&host, &mut rng, APPLY, |_, output| output.contains(PAUSED));
     host.kraft_bridge("status plan --wait dual-write --timeout 4m", 0);
-    let mut stale = host.spawn("stale", "run kubectl apply -f kafka.yaml");
+    let mut stale = host.spawn("stale", "run kubectl apply -f chart/templates/kafka.yaml");
     assert!(!stale.wait_for_exit(Duration::from_mins(2)).unwrap().success());
     assert_contains(&stale.output().unwrap(), "The StatefulSet \"kafka\" is invalid");
     host.run("rm -r plan");
     host.kraft_bridge("plan --statefulset kafka --method online --output plan", 0);
     host.kraft_bridge("plan --refresh plan", 0);
     host.kraft_bridge("verify plan", 0);
-    run_with_deletions(&host, &mut rng, &format!("{APPLY} --yes"), |status, _| {
+    let output = run_with_deletions(&host, &mut rng, &format!("{APPLY} --yes"), |status, _| {
         status == Some(0)
     });
     let migration = traffic.finish();
 
-    host.run("kubectl delete statefulset zookeeper");
-    recreate_from_manifests(&host, "kafka");
+    leave_helm(&host, &output);
+    assert_owner_can_operate(&host);
     assert_served(&host, &[migration]);
-    assert_version(&host, 6, KAFKA_NEWEST);
+    assert_version(&host, 7, KAFKA_NEWEST);
     assert_none_deleted(&claims, &host.run(CLAIMS));
     assert_no_temporary_pod(&host);
 }
@@ -82,8 +83,7 @@ fn ordered_set_migrates_offline_and_reverts() {
     host.kraft_bridge(&format!("{APPLY} --yes"), 0);
     host.kraft_bridge("verify plan", 0);
     traffic.wait_for_progress();
-    host.run(&format!("kubectl apply -f {SECRETS} -f {MANIFESTS}"));
-    assert_no_roll(&host, 5);
+    assert_no_roll(&host, "kubectl apply -f plan/manifests");
 
     recreate_from_manifests(&host, "cp-kafka");
     traffic.wait_for_progress();
@@ -92,7 +92,13 @@ fn ordered_set_migrates_offline_and_reverts() {
 
     host.kraft_bridge(REVERT, 0);
     traffic.finish();
-    assert_no_roll(&host, 2);
+    assert_no_roll(&host, "kubectl apply -f kafka.yaml");
+    let pods = host.script(&format!("run kubectl get pods {NODES} -o json"));
+    assert_eq!(
+        pods.matches(r#"isFinished\":false"#).count(),
+        2,
+        "a pod was replaced"
+    );
     assert_version(&host, 2, KAFKA_3_9);
     assert_none_deleted(&claims, &host.run(CLAIMS));
     assert_no_temporary_pod(&host);
@@ -160,11 +166,11 @@ fn run_with_deletions(
     rng: &mut fastrand::Rng,
     arguments: &str,
     is_done: fn(Option<i32>, &str) -> bool,
-) {
+) -> String {
     // Counting steps spreads the deletions over the run at any speed of the machine.
     let (mut steps_left, mut next) = (rng.usize(1..=4), now());
     let mut deleted = 0;
-    loop {
+    let output = loop {
         let (before, mut seen) = (deleted, 0);
         let (status, output) = host.kraft_bridge_during(arguments, |output| {
             let steps = output.matches("done in ").count();
@@ -181,7 +187,7 @@ fn run_with_deletions(
             }
         });
         if is_done(status, &output) {
-            break;
+            break output;
         }
         assert!(
             deleted > before,
@@ -189,16 +195,57 @@ fn run_with_deletions(
         );
         // The wait times out if the failed run has left a broker stopped, which the next run starts.
         host.try_kraft_bridge("status plan --wait in-sync --timeout 2m");
-    }
+    };
     assert!(deleted > 0, "kraft-bridge {arguments} ended before a deletion");
     host.kraft_bridge(WAIT_IN_SYNC, 0);
+    output
+}
+
+/// Follows the `output` of `apply`, deletes the plan, and applies the manifests with pruning.
+fn leave_helm(host: &Host, output: &str) {
+    host.read_public(MANIFESTS);
+    host.run(output.split('`').find(|it| it.contains("owner=helm")).unwrap());
+    assert_eq!(host.run("helm list --short").trim(), "");
+    assert_no_roll(
+        host,
+        "mv plan/manifests . && rm -r plan
+        kinds='core/v1/ConfigMap core/v1/Secret core/v1/Service core/v1/ServiceAccount apps/v1/StatefulSet'
+        kinds=$(printf -- '--prune-allowlist %s ' $kinds policy/v1/PodDisruptionBudget)
+        kubectl apply -f manifests --prune --all $kinds
+        kubectl get secret/kafka-client pdb/kafka pdb/kafka-controller
+        kubectl wait --for delete statefulset/zookeeper",
+    );
+
+    let controllers = host.script("run kubectl get statefulset kafka-controller -o yaml");
+    for expected in [
+        "priorityClassName: kraft-bridge-test",
+        "example.com/team: streaming",
+    ] {
+        assert_contains(&controllers, expected);
+    }
+}
+
+/// Rotates the clients' password, changes a variable, adds a broker, and deletes every pod.
+fn assert_owner_can_operate(host: &Host) {
+    let secret = json!({"stringData": {"client-passwords": "made-up-secret-that-is-new"}});
+    host.shell(&format!(
+        "kubectl patch secret kafka-jaas --patch '{secret}'
+        kubectl set env statefulset/kafka KAFKA_LOG_RETENTION_HOURS=720
+        kubectl delete pods --all
+        kubectl scale statefulset kafka --replicas 4
+        kubectl rollout status statefulset
+        kubectl apply -f clients.yaml
+        kubectl wait --timeout 5m --for condition=Ready pod/clients"
+    ));
+    wait_for_output("0 1 2 3", || host.script("client brokers"));
+    assert_retention(host, 3, "720");
 }
 
 /// Asserts that the manifests have no ZooKeeper and no secret, and that they start the migrated cluster.
 fn recreate_from_manifests(host: &Host, brokers: &str) {
     let manifests = host.read_public(MANIFESTS);
     assert!(!manifests.contains("ZOOKEEPER_CONNECT"), "{manifests}");
-    let files = format!("-f {SECRETS} -f {MANIFESTS}");
+    let files = "-f plan/manifests";
     host.run(&format!("kubectl apply {files}"));
     // The brokers need the controllers for a controlled shutdown.
     host.run(&format!(
@@ -212,17 +259,14 @@ fn recreate_from_manifests(host: &Host, brokers: &str) {
     assert_contains(&host.kraft_bridge("status plan", 0), "finalized");
 }
 
-/// Asserts that rolling updates are enabled and complete, and that all `count` pods are still those of the run.
-fn assert_no_roll(host: &Host, count: usize) {
+/// Asserts that rolling updates are enabled and complete, and that a `script` replaces no pod.
+fn assert_no_roll(host: &Host, script: &str) {
+    let pods = format!("kubectl get pods {NODES} -o custom-columns=:metadata.uid");
+    let before = host.run(&pods);
+    host.shell(script);
     // This command fails for the strategy OnDelete.
     host.run("kubectl rollout status statefulset");
-    let pods = host.script(&format!("run kubectl get pods {NODES} -o json"));
-    assert_eq!(
-        pods.matches(r#"isFinished\":false"#).count(),
-        count,
-        "a pod was replaced"
-    );
-    assert!(!pods.contains("deletionTimestamp"), "a pod is being replaced");
+    assert_eq!(host.run(&pods), before, "a pod was replaced");
 }
 
 fn pods(host: &Host) -> Vec<String> {

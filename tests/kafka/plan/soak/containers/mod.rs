@@ -49,6 +49,12 @@ fn wait_for_output(expected: &str, output: impl Fn() -> String) {
     .unwrap();
 }
 
+fn assert_retention(host: &Host, broker: i32, hours: &str) {
+    wait_for_output(hours, || {
+        host.script(&format!("client config {broker} log.retention.hours"))
+    });
+}
+
 /// Waits until `status` reports that these brokers run with their original definition during dual write.
 fn wait_until_rejected(host: &Host, brokers: &str) {
     let expected = format!("serve no clients: {brokers}.");

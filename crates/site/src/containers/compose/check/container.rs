@@ -43,7 +43,7 @@ pub(super) fn differences(container: &Container, resolved: &Value) -> Vec<Findin
             }
         }
     }
-    if !container.is_managed() {
+    if !container.is_managed() && !container.is_held() {
         for (key, value) in
             entries(&service["environment"]).filter_map(|(key, value)| Some((key, text(value)?)))
         {

@@ -47,7 +47,7 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
                 &resolved,
                 &String::from_utf8_lossy(&config),
             ));
-            if !files.is_managed(name) {
+            if !files.is_managed(name) && !container.is_handed_over() {
                 findings.extend(upcoming_edits(container, &resolved, &broker.log_dirs));
             }
         }
@@ -190,7 +190,8 @@ fn controllers(
                 is_name
                     && is_unique
                     && (is_free
-                        || files.is_managed(host) && !broker_services(cluster).contains(&host.as_str()))
+                        || (files.is_managed(host) || files.is_handed_over(host))
+                            && !broker_services(cluster).contains(&host.as_str()))
             }
         };
         if !is_valid {

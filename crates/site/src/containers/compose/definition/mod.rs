@@ -10,8 +10,9 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::engine::Mount;
-use super::{BUNDLE_MOUNT, CONFIG_MOUNT, PRIVATE_DIRECTORY};
-use crate::containers::json::{entries, items, push, remove};
+use super::{BUNDLE_MOUNT, CONFIG_MOUNT, PRIVATE_DIRECTORY, environment};
+use crate::containers::hand_over::ROLES;
+use crate::containers::json::{entries, items, push, remove, text};
 use crate::containers::workload::HOLD;
 use crate::containers::{CONTROLLER_VOLUME, User};
 
@@ -44,6 +45,10 @@ const INHERITED_KEYS: [&str; 15] = [
     "security_opt",
     "volumes",
 ];
+/// The keys that a hold replaces.
+const HELD_KEYS: [&str; 2] = ["entrypoint", "healthcheck"];
+/// The extension in which a held ordinary service keeps its own values of them.
+const BEFORE_HOLD: &str = "x-before-stop";
 /// The key of the bundle's volume.
 pub(super) const BUNDLE_VOLUME: &str = "kraft-bridge";
 
@@ -63,6 +68,7 @@ pub(super) struct Launch<'a> {
 pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
     let service = &mut document["services"][name];
     remove(service, &REMOVED_KEYS);
+    remove(service, &[BEFORE_HOLD]);
     service["image"] = json!(launch.image);
     service["user"] = json!(launch.user.owner());
     service["entrypoint"] = launch.command.iter().map(|word| escape(word)).collect();
@@ -94,11 +100,23 @@ pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
     update_bundle_volume(document);
 }
 
-/// Makes a managed service idle. It counts as healthy, so that `up` does not fail for its dependents.
+/// Makes a service idle. It counts as healthy, so that `up` does not fail for its dependents.
 pub(super) fn hold(service: &mut Value) {
+    if !is_managed(service) && service.get(BEFORE_HOLD).is_none() {
+        let mut own = json!({});
+        copy_keys(&mut own, service, &HELD_KEYS);
+        service[BEFORE_HOLD] = own;
+    }
     service["entrypoint"] = json!(["sh", "-c", escape(HOLD)]);
     if service["healthcheck"].is_object() {
         service["healthcheck"]["test"] = json!("exit 0");
+    }
+}
+
+/// Ends the hold of an ordinary service.
+pub(super) fn resume(service: &mut Value) {
+    if let Some(own) = service.get(BEFORE_HOLD).cloned() {
+        copy_keys(service, &own, &[&HELD_KEYS[..], &[BEFORE_HOLD]].concat());
     }
 }
 
@@ -206,6 +224,12 @@ pub(super) fn is_managed(service: &Value) -> bool {
     items(&service["volumes"]).any(|entry| target(entry) == CONFIG_MOUNT)
 }
 
+pub(super) fn is_handed_over(service: &Value) -> bool {
+    environment::decode(&service["environment"])
+        .iter()
+        .any(|(name, value)| name == ROLES && !text(value).is_empty())
+}
+
 /// Returns the directories with the settings of the managed services, in the directory of the `project`.
 pub(super) fn config_directories(documents: &[Value], project: &Path) -> Vec<PathBuf> {
     documents
@@ -219,9 +243,11 @@ pub(super) fn config_directories(documents: &[Value], project: &Path) -> Vec<Pat
         .collect()
 }
 
-/// Returns true if the source of a mount is in the private directory.
+/// Returns true if the source of a mount is a file that kraft-bridge wrote.
 pub(super) fn is_private(source: &str) -> bool {
-    source.split('/').any(|part| part == PRIVATE_DIRECTORY)
+    source
+        .split('/')
+        .any(|part| [PRIVATE_DIRECTORY, super::ordinary::SECRETS_DIRECTORY].contains(&part))
 }
 
 pub(super) fn holds_data(mount_point: &Path, log_dirs: &[PathBuf]) -> bool {
@@ -280,7 +306,7 @@ pub(super) fn volume_names(documents: &[Value]) -> impl Iterator<Item = &str> {
     volumes.filter_map(|(_, volume)| volume["name"].as_str())
 }
 
-fn remove_private_mounts(service: &mut Value) {
+pub(super) fn remove_private_mounts(service: &mut Value) {
     retain(service, "volumes", |entry| {
         target(entry) != BUNDLE_MOUNT && !entry["source"].as_str().is_some_and(is_private)
     });
@@ -297,6 +323,6 @@ fn update_bundle_volume(document: &mut Value) {
 }
 
 /// Protects a text from Compose's interpolation.
-fn escape(text: &str) -> String {
+pub(super) fn escape(text: &str) -> String {
     text.replace('$', "$$")
 }

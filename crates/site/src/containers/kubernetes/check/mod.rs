@@ -69,6 +69,7 @@ impl StatefulSet {
                 &["replace", "--dry-run=server"],
                 &with_immutable_fields(&self.definition(Role::Broker, &state, Some(live))?, live),
             )?,
+            None if brokers.is_handed_over() => self.without_later_edits(live),
             None => self.original.clone(),
         };
         let (actual, expected) = (pod_spec(live), pod_spec(&expected));
@@ -80,6 +81,29 @@ impl StatefulSet {
             .join(", ");
         let problem = format!("its pod template was changed in {changed}");
         Ok((!changed.is_empty()).then(|| Code::StatefulSetChanged.at(reference(live), problem)))
+    }
+
+    /// Returns a handed-over set without the changes that a revert would discard, other than those of its settings.
+    fn without_later_edits(&self, live: &Value) -> Value {
+        let (mut set, base) = (live.clone(), self.broker_base());
+        let spec = &mut set["spec"]["template"]["spec"];
+        for key in [
+            "affinity",
+            "imagePullSecrets",
+            "nodeSelector",
+            "serviceAccountName",
+            "tolerations",
+        ] {
+            spec[key] = base.spec[key].clone();
+        }
+        let mut kafka = spec["containers"][0].take();
+        kafka["resources"] = base.container["resources"].clone();
+        spec["containers"] = [&kafka]
+            .into_iter()
+            .chain(items(&base.spec["containers"]))
+            .cloned()
+            .collect();
+        set
     }
 
     fn unsupported_controllers(&self, nodes: &[Node], objects: &[Value]) -> Vec<Finding> {
@@ -219,7 +243,7 @@ fn ownership(set: &Value) -> Vec<Finding> {
     owners.chain(gitops).chain(helm_ownership(set)).collect()
 }
 
-pub(super) fn helm_ownership(set: &Value) -> Option<Finding> {
+fn helm_ownership(set: &Value) -> Option<Finding> {
     let release = set["metadata"]["annotations"]["meta.helm.sh/release-name"].as_str()?;
     Some(Code::HelmManaged.at(
         reference(set),
@@ -242,7 +266,7 @@ fn rollout(brokers: &Snapshot) -> anyhow::Result<Option<Finding>> {
     let Some(set) = &brokers.set else { return Ok(None) };
     let is_automatic = set["spec"]["updateStrategy"]["type"] != "OnDelete";
     // During a run, the pods have several revisions.
-    let mut is_managed = brokers.state()?.is_some();
+    let mut is_managed = brokers.state()?.is_some() || brokers.is_handed_over();
     for pod in &brokers.pods {
         is_managed |= State::of(pod)?.is_some();
     }

@@ -1,0 +1,84 @@
+//! The last steps of a migration of containers, which restart each node on an ordinary definition.
+//!
+//! Programs and settings stay the same. The site chooses the definition by [`Position`](super::Position).
+
+use kraft_bridge_protocol::NodeId;
+
+use super::gates::Gate;
+use super::history::Process;
+use super::rolling::Part;
+use super::situation::{Decision, Situation};
+use super::step::{Group, Setup, Step, included};
+use super::table::Condition;
+use super::{Action, NodeState, Operation};
+use crate::Manifest;
+
+/// The first step. Clients have changed the cluster since the checks before it, so no run repeats those.
+pub(super) const CHECK: Step = Step::Cluster(Operation::CheckHandOver);
+
+pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {
+    if !manifest.hands_over() {
+        return Vec::new();
+    }
+    let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
+    included([
+        (true, CHECK),
+        (true, Step::Cluster(Operation::RecordActivity)),
+        (true, Step::ConfirmHandOver),
+        (has_controllers, Step::RestartControllers(Setup::FINAL)),
+        (true, Step::RestartBrokers(Setup::FINAL)),
+        (true, Step::Await(Condition::Healthy)),
+        (true, Step::Cluster(Operation::CheckActivity)),
+    ])
+}
+
+impl Situation<'_> {
+    /// Returns true if the platform shows that a node runs on an ordinary definition, whatever the journal contains.
+    pub(super) fn is_handed_over(&self, node: NodeId) -> bool {
+        self.observation.states.get(&node) == Some(&NodeState::HandedOver)
+    }
+
+    /// Returns true if the current step has yet to restart a node for the hand-over.
+    pub(super) fn awaits_hand_over(&self, node: NodeId) -> bool {
+        let procedure = self.history.procedure();
+        // A pod that is evicted while another is stopped returns with the earlier definition.
+        let is_direct =
+            self.manifest.hands_over() && self.observation.states.get(&node) == Some(&NodeState::Running);
+        let restarted = procedure.step().and_then(Step::starts);
+        procedure.has_confirmed_hand_over()
+            && restarted.is_some_and(|(group, _)| group.ids(self.manifest).contains(&node))
+            && (is_direct || !self.history.handed_over.contains(&node))
+            && !self.is_handed_over(node)
+    }
+
+    pub(super) fn hand_over_question(&self) -> String {
+        let effect = match self.manifest.brokers().count() {
+            1 => "The only broker restarts, so the cluster is unavailable meanwhile.",
+            _ => {
+                "The nodes restart in turn. A partition with one replica is unavailable while its broker restarts."
+            }
+        };
+        format!("Restart the nodes with the definitions above? {effect}")
+    }
+
+    /// Continues the restart of a combined node without which the quorum has no leader, so that no other gate opens.
+    pub(super) fn restart_needed_voter(&self, setup: Setup) -> Gate<Option<Decision>> {
+        let combined = self.manifest.controllers().filter(|node| node.broker.is_some());
+        let restarting = combined
+            .map(|node| node.id)
+            .find(|&id| self.history.process(id) != Process::Ready);
+        let Some(node) = restarting.filter(|_| self.manifest.controllers().count() < 3) else {
+            return Ok(None);
+        };
+        let action = match self.next_part(node, setup, !self.is_listening(node)) {
+            Part::Stop if !self.is_listening(node) => self
+                .can_interrupt(node, setup, false)
+                .map(|()| Action::Stop(vec![node]))?,
+            Part::Start => self
+                .are_closed("broker", &[node])
+                .map(|()| Action::Start(vec![setup.launch(node)]))?,
+            Part::Stop | Part::Await => return Ok(None),
+        };
+        Ok(Some(Decision::Execute(action, Vec::new())))
+    }
+}

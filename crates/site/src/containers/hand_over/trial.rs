@@ -1,0 +1,88 @@
+//! Runs an entrypoint up to the start of Kafka, and compares the file that it has rendered.
+
+use anyhow::{Context, ensure};
+use itertools::Itertools;
+use kraft_bridge_config::environment;
+use kraft_bridge_migration::secrets::{is_secret_config, is_shown, shown};
+use kraft_bridge_node::kafka::Settings;
+use kraft_bridge_protocol::properties;
+
+use super::{Definition, is_secret};
+use crate::containers::Exec;
+use crate::process::quote_end;
+
+/// Separates the entrypoint's output from the file.
+const MARKER: &str = "--- rendered file ---\n";
+/// Replaces `java` with a script that copies Kafka's file instead of starting Kafka. Should an entrypoint choose its
+/// own Java, the cluster rejects the node because of its cluster id.
+const INTERCEPT: &str = r#"
+export TRIAL=${TMPDIR:-/tmp}/trial TRIAL_JAVA="$(command -v "${JAVA_HOME:+$JAVA_HOME/bin/}java")"
+export JAVA_HOME=$TRIAL CLUSTER_ID=dHJpYWwtb2YtaGFuZG92ZQ
+mkdir -p $TRIAL/bin && printf '%s\n' '#!/bin/sh' \
+  'for word; do [ "$last" != kafka.Kafka ] || exec cp "$word" $TRIAL/file; last=$word; done' \
+  'exec "$TRIAL_JAVA" "$@"' >$TRIAL/bin/java && chmod +x $TRIAL/bin/java"#;
+
+impl Definition {
+    /// Runs the shell commands `setup` and `start` in a container whose log directories are empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless `start` would run Kafka with the plan's settings.
+    pub(in crate::containers) fn try_start(
+        &self,
+        exec: &Exec,
+        setup: &str,
+        start: &str,
+    ) -> anyhow::Result<()> {
+        let script = format!(
+            "{setup}{INTERCEPT}\n({start}) 2>&1\n[ ! -f $TRIAL/file ] || {{ printf %s '{MARKER}'; cat $TRIAL/file; }}"
+        );
+        let (output, node, image) = (exec.script(&script)?, self.node, &self.image);
+        let output = String::from_utf8_lossy(&output);
+        let (_, file) = output.split_once(MARKER).with_context(|| {
+            format!(
+                "the entrypoint of {image} does not start node {node}{}",
+                quote_end(self.redacted(&output).as_bytes())
+            )
+        })?;
+        let differences = self.differences(&properties::decode(file.as_bytes())?);
+        ensure!(
+            differences.is_empty(),
+            "the entrypoint of {image} gives node {node} {}",
+            differences.join(", ")
+        );
+        Ok(())
+    }
+
+    fn differences(&self, rendered: &Settings) -> Vec<String> {
+        // An entrypoint also renders variables that are not Kafka's configs.
+        let known = rendered
+            .keys()
+            .filter(|key| is_shown(key, "") || is_secret_config(key, ""));
+        let difference = |key: &String| {
+            let values = [rendered, &self.settings].map(|it| it.get(key).map(|it| it.trim()));
+            let [actual, expected] =
+                values.map(|it| it.map_or(format!("no {key}"), |it| format!("{key}={}", shown(key, it))));
+            (values[0] != values[1]).then(|| format!("{actual} instead of {expected}"))
+        };
+        self.settings
+            .keys()
+            .chain(known)
+            .unique()
+            .filter_map(difference)
+            .collect()
+    }
+
+    fn redacted(&self, output: &str) -> String {
+        let settings = self
+            .settings
+            .iter()
+            .filter_map(|(key, value)| environment::encode(key, value));
+        let secrets = settings
+            .chain(self.variables.clone())
+            .filter(|(name, value)| is_secret(name, value));
+        secrets.fold(output.to_owned(), |text, (_, value)| {
+            text.replace(&value, "[redacted]")
+        })
+    }
+}

@@ -1,0 +1,124 @@
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::{Value, json};
+
+use super::sources::Sources;
+use super::template::{Builder, Definitions};
+use crate::containers::Exec;
+use crate::containers::hand_over::tests::definition;
+use crate::containers::kubernetes::object::named;
+use crate::containers::kubernetes::template::Base;
+
+/// Builds the container of pods with these ids and settings. Each has its own key store.
+fn build(pods: &[(i32, &str)]) -> Builder {
+    let reference = |key| json!({"name": key, "valueFrom": {"secretKeyRef": {"name": "chart", "key": key}}});
+    let spec = json!({"initContainers": [{"env": [reference("clients"), reference("broker")]}]});
+    let data = [
+        ("a-copy", "one"),
+        ("clients", "one,two"),
+        ("broker", "three"),
+        ("0.jks", "store 0"),
+    ];
+    let data = Value::from_iter(data.map(|(key, value)| (key, BASE64_STANDARD.encode(value))));
+    let secret = json!({"kind": "Secret", "metadata": {"name": "chart"}, "data": data});
+    let mut builder = Builder {
+        base: Base {
+            spec: json!({}),
+            container: json!({}),
+        },
+        sources: Sources::new(&spec, &[secret], "own".to_owned()),
+        script: String::new(),
+        per_pod: Vec::new(),
+    };
+    let mut definitions = Definitions::new();
+    for (ordinal, (id, settings)) in pods.iter().enumerate() {
+        let pod = definitions
+            .entry(format!("kafka-{ordinal}"))
+            .or_insert(definition(*id, settings));
+        pod.files
+            .insert("/key.jks".into(), format!("store {ordinal}").into_bytes());
+    }
+    builder.add_variables(&definitions, &Value::Null);
+    builder.add_files(&definitions);
+    builder
+}
+
+/// Returns a variable as the script computes it; `None` if the script fails.
+fn evaluate(builder: &Builder, variables: &str, name: &str) -> Option<String> {
+    let output = Exec::new(["env"]).script(&format!("{variables}\n{}printf %s \"${name}\"", builder.script));
+    String::from_utf8(output.ok()?).ok()
+}
+
+#[test]
+fn further_pod_gets_its_own_id_name_and_port() {
+    let builder = build(&[
+        (
+            100,
+            "advertised.listeners=A://kafka-0.k:9092,B://b0.example:31090",
+        ),
+        (
+            101,
+            "advertised.listeners=A://kafka-1.k:9092,B://b1.example:31091",
+        ),
+    ]);
+    let value = |name| evaluate(&builder, "POD_NAME=kafka-12", name).unwrap();
+    assert_eq!(value("KAFKA_NODE_ID"), "112");
+    assert_eq!(
+        value("KAFKA_ADVERTISED_LISTENERS"),
+        "A://kafka-12.k:9092,B://b12.example:31102"
+    );
+    assert_eq!(builder.per_pod, ["/key.jks"]);
+    assert_eq!(
+        builder.base.spec["volumes"][0]["projected"]["sources"][0]["secret"]["name"],
+        "chart"
+    );
+}
+
+#[test]
+fn generated_ids_stay_with_their_pods() {
+    let builder = build(&[(1002, ""), (1001, "")]);
+    let id = |ordinal| evaluate(&builder, &format!("POD_NAME=kafka-{ordinal}"), "KAFKA_NODE_ID").unwrap();
+    assert_eq!([0, 1, 2].map(id), ["1002", "1001", "1004"]);
+}
+
+#[test]
+fn further_pod_does_not_guess_an_external_address() {
+    let pods = [
+        (0, "advertised.listeners=A://192.0.2.0:1"),
+        (1, "advertised.listeners=A://192.0.2.1:1"),
+    ];
+    for builder in [build(&pods), build(&pods[..1])] {
+        let value = |pod| evaluate(&builder, pod, "KAFKA_ADVERTISED_LISTENERS");
+        assert_eq!(value("POD_NAME=kafka-0").unwrap(), "A://192.0.2.0:1");
+        assert_eq!(value("POD_NAME=kafka-2"), None);
+        assert_eq!(builder.per_pod[0], "KAFKA_ADVERTISED_LISTENERS");
+    }
+}
+
+#[test]
+fn passwords_follow_their_secrets() {
+    let settings = r#"sasl.jaas.config=M required username="u" password="three" user_a="one" user_b="two";
+        listener.name.c.plain.sasl.jaas.config=M required password="hidden";
+        listener.name.d.plain.sasl.jaas.config=M required password=hidden;
+        ssl.key.password=three"#;
+    let builder = build(&[(0, settings)]);
+    let env = &builder.base.container["env"];
+
+    assert_eq!(
+        evaluate(
+            &builder,
+            "SECRET_CLIENTS=1,2 SECRET_BROKER=3",
+            "KAFKA_SASL_JAAS_CONFIG"
+        )
+        .unwrap(),
+        r#"M required username="u" password="3" user_a="1" user_b="2";"#
+    );
+    assert_eq!(
+        named(env, "KAFKA_SSL_KEY_PASSWORD")["valueFrom"]["secretKeyRef"]["key"],
+        "broker"
+    );
+    assert!(!format!("{env}{}", builder.script).contains("hidden"));
+    assert_eq!(
+        builder.sources.own_data().unwrap()["c-password"],
+        BASE64_STANDARD.encode("hidden")
+    );
+}
