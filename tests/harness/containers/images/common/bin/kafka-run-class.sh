@@ -11,6 +11,7 @@ if [[ $1 = -loggc ]]; then
   # As with Kafka's script, the JVM does not start unless it can write to LOG_DIR.
   mkdir -p "$LOG_DIR"
   : "${KAFKA_GC_LOG_OPTS:=-Xlog:gc:file=$LOG_DIR/kafkaServer-gc.log}"
+  : "${KAFKA_JMX_OPTS:=$(echo -Dcom.sun.management.jmxremote{=true,.authenticate=false,.ssl=false})}"
 fi
 set -f
 # shellcheck disable=SC2086
