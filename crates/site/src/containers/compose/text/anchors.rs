@@ -1,6 +1,6 @@
 //! The anchors of a file, and the mappings that merge them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use serde_json::Value;
@@ -10,8 +10,12 @@ use crate::containers::json::{entries, remove};
 
 pub(super) const MERGE: &str = "<<";
 
-/// The new value of each anchor.
-pub(super) struct Anchors(BTreeMap<String, Value>);
+/// The anchors after an edit.
+pub(super) struct Anchors {
+    values: BTreeMap<String, Value>,
+    /// Those whose values the edit changes.
+    pub(super) changed: BTreeSet<String>,
+}
 
 /// The anchors and their users in the order of a file, each with a JSON pointer.
 #[derive(Default)]
@@ -31,7 +35,7 @@ struct User<'a> {
 impl Anchors {
     /// Returns the value of an entry that is an alias.
     pub(super) fn aliased(&self, entry: &Entry<'_>) -> Option<&Value> {
-        self.0
+        self.values
             .get(words(entry).exactly_one().ok()?.strip_prefix('*')?)
             .filter(|_| !entry.text.contains(['[', '{']))
     }
@@ -40,7 +44,7 @@ impl Anchors {
     pub(super) fn merged(&self, entry: &Entry<'_>) -> Option<Value> {
         let values: Option<Vec<_>> = words(entry)
             .filter(|it| *it != "-")
-            .map(|it| self.0.get(it.strip_prefix('*')?))
+            .map(|it| self.values.get(it.strip_prefix('*')?))
             .collect();
         Some(
             values?
@@ -55,7 +59,7 @@ impl Anchors {
 
 /// Returns `wanted` with the changes that all users of an extension share moved into it, and the anchors' values.
 /// The services stay the same, because `wanted` has no aliases.
-pub(super) fn share(earlier: Block<'_>, wanted: &Value) -> (Value, Anchors) {
+pub(super) fn share(earlier: Block<'_>, current: &Value, wanted: &Value) -> (Value, Anchors) {
     let (mut links, mut wanted) = (Links::default(), wanted.clone());
     links.collect(earlier, "");
     // An extension can itself use an earlier one.
@@ -107,11 +111,17 @@ pub(super) fn share(earlier: Block<'_>, wanted: &Value) -> (Value, Anchors) {
         .iter()
         .filter_map(|(name, pointer)| Some(((*name).to_owned(), wanted.pointer(pointer)?.clone())));
     // An empty mapping is written without its anchor.
-    let anchors = Anchors(
-        values
-            .filter(|(_, it)| it.as_object().is_none_or(|it| !it.is_empty()))
-            .collect(),
-    );
+    let values = values
+        .filter(|(_, it)| it.as_object().is_none_or(|it| !it.is_empty()))
+        .collect();
+    let changed = links
+        .anchors
+        .iter()
+        .filter(|(_, it)| current.pointer(it) != wanted.pointer(it));
+    let anchors = Anchors {
+        values,
+        changed: changed.map(|it| it.0.to_owned()).collect(),
+    };
     (wanted, anchors)
 }
 

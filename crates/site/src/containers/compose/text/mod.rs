@@ -45,7 +45,7 @@ pub(super) fn rewrite(text: &str, earlier: &str, wanted: &Value) -> anyhow::Resu
         text: &earlier,
         value: &yaml::decode(&earlier)?,
     };
-    let (shared, anchors) = anchors::share(earlier, wanted);
+    let (shared, anchors) = anchors::share(earlier, current.value, wanted);
     // An alias has to be expanded if the content of its anchor changes.
     for (wanted, anchors) in [(&shared, Some(&anchors)), (wanted, None)] {
         let result = rewrite_block(current, Some(earlier), wanted, anchors)?;
@@ -138,6 +138,16 @@ fn reuse(
     {
         return Ok(Some(entry.text.to_owned()));
     }
+    let is_current = |entry: &Entry<'_>| {
+        aliases(entry.text).all(|name| anchors.is_some_and(|it| !it.changed.contains(name)))
+    };
+    let has_lost_alias =
+        |entry: &Entry<'_>| before.is_some_and(|it| aliases(it.0.text).count() > aliases(entry.text).count());
+    if let Some((entry, _)) =
+        now.filter(|(entry, old)| *old == value && is_current(entry) && !has_lost_alias(entry))
+    {
+        return Ok(Some(entry.text.to_owned()));
+    }
     let [now_nested, before_nested] = versions.map(|it| it.and_then(nested));
     if let Some((head, body)) = now_nested
         .or(before_nested)
@@ -152,20 +162,15 @@ fn reuse(
         if body.value.is_array()
             && body.value != value
             && items(value).next().is_some()
-            && (anchors.is_some() || !may_have_alias(body.text))
+            && (anchors.is_some() || aliases(body.text).next().is_none())
         {
             return Ok(Some(head.to_owned() + &rewrite_list(body, earlier, value)?));
         }
     }
-    let can_keep = |entry: &Entry<'_>| {
-        anchors.map_or(!may_have_alias(entry.text), |it| {
-            it.aliased(entry).is_none_or(|it| it == value)
-        })
-    };
     let kept = versions
         .into_iter()
         .flatten()
-        .find(|(entry, old)| *old == value && can_keep(entry));
+        .find(|(entry, old)| *old == value && is_current(entry));
     Ok(kept.map(|(entry, _)| entry.text.to_owned()))
 }
 
@@ -247,8 +252,10 @@ fn nested<'a>((entry, value): (&Entry<'a>, &'a Value)) -> Option<(&'a str, Block
     is_block.then_some((head, Block { text, value }))
 }
 
-fn may_have_alias(text: &str) -> bool {
-    text.split([' ', '[', ',']).any(|word| word.starts_with('*'))
+/// Returns the words that may be aliases, without their `*`.
+fn aliases(text: &str) -> impl Iterator<Item = &str> {
+    text.split([' ', '[', ']', '}', ',', '\r', '\n'])
+        .filter_map(|word| word.strip_prefix('*'))
 }
 
 /// Returns the indentation of a block mapping or list, its entries, and the comments after them.

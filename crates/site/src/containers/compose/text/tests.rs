@@ -106,3 +106,14 @@ fn items_of_a_list_keep_their_comments() {
         "list:\n  # first\n  - 'A=1'\n  # third\n  - C=4 # why\n  - D=5\n"
     );
 }
+
+#[test]
+fn later_anchors_of_the_owner_are_not_expanded() {
+    let text = "a: 1\nx-new: &new\n  b: 1\nother:\n  <<: *new\n  'c:d': 2\n";
+    let mut wanted = yaml::decode(text).unwrap();
+    wanted["a"] = json!(2);
+    assert_eq!(
+        rewrite(text, "a: 1\nother:\n  b: 1\n", &wanted).unwrap(),
+        text.replace("a: 1", "a: 2")
+    );
+}
