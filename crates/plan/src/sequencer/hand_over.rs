@@ -2,9 +2,11 @@
 //!
 //! Programs and settings stay the same. The site chooses the definition by [`Position`](super::Position).
 
+use std::time::Duration;
+
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::Gate;
+use super::gates::{Gate, require};
 use super::history::Process;
 use super::rolling::Part;
 use super::situation::{Decision, Situation};
@@ -16,6 +18,9 @@ use crate::Manifest;
 /// The first step. Clients have changed the cluster since the checks before it, so no run repeats those.
 pub(super) const CHECK: Step = Step::Cluster(Operation::CheckHandOver);
 
+/// More than the default session timeout of a migrated broker, which is 18 seconds.
+const SESSION_EXPIRY: Duration = Duration::from_secs(30);
+
 pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {
     if !manifest.hands_over() {
         return Vec::new();
@@ -23,7 +28,6 @@ pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {
     let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
     included([
         (true, CHECK),
-        (true, Step::Cluster(Operation::RecordActivity)),
         (true, Step::ConfirmHandOver),
         (has_controllers, Step::RestartControllers(Setup::FINAL)),
         (true, Step::RestartBrokers(Setup::FINAL)),
@@ -61,6 +65,14 @@ impl Situation<'_> {
         format!("Restart the nodes with the definitions above? {effect}")
     }
 
+    /// Opens once a broker cannot be live through its previous session, which no controller was running to end.
+    fn has_new_session(&self, broker: NodeId) -> Gate {
+        let since = self.done.live_since.get(&broker).copied().flatten();
+        require(since.is_none_or(|it| self.has_passed(SESSION_EXPIRY, it)), || {
+            format!("the previous session of broker {broker} may not have expired")
+        })
+    }
+
     /// Continues the restart of a combined node without which the quorum has no leader, so that no other gate opens.
     pub(super) fn restart_needed_voter(&self, setup: Setup) -> Gate<Option<Decision>> {
         let combined = self.manifest.controllers().filter(|node| node.broker.is_some());
@@ -77,7 +89,8 @@ impl Situation<'_> {
             Part::Start => self
                 .are_closed("broker", &[node])
                 .map(|()| Action::Start(vec![setup.launch(node)]))?,
-            Part::Stop | Part::Await => return Ok(None),
+            Part::Stop => return Ok(None),
+            Part::Await => return self.has_new_session(node).map(|()| None),
         };
         Ok(Some(Decision::Execute(action, Vec::new())))
     }

@@ -65,6 +65,8 @@ pub(super) struct Done {
     pub(super) checks: BTreeSet<(NodeId, NodeCheck)>,
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
     pub(super) intact: BTreeSet<NodeId>,
+    /// For each starting broker, the time since which it has counted as live; `None` once it was seen not to be.
+    pub(super) live_since: BTreeMap<NodeId, Option<Timestamp>>,
     pub(super) stalls: Stalls,
     pub(super) has_ordered: bool,
     /// True once [`Task::Prepare`] has succeeded.

@@ -281,6 +281,7 @@ impl Sequencer {
             let exposed = situation.brokers_in_migration_mode();
             self.done.stalls.update(followers, &exposed, self.now);
         }
+        self.note_sessions(observation);
         while let Some(step) = self.history.step() {
             if let Some(check) = self.due_activity_check(observation) {
                 self.announce(step);

@@ -48,6 +48,18 @@ impl Sequencer {
         (!launches.is_empty()).then_some(Check::Started(launches))
     }
 
+    /// Updates [`Done::live_since`](crate::sequencer::situation::Done::live_since).
+    pub(super) fn note_sessions(&mut self, observation: &Observation) {
+        for (health, launch) in observation
+            .health
+            .iter()
+            .cartesian_product(self.starting_brokers())
+        {
+            let since = self.done.live_since.entry(launch.node).or_insert(Some(self.now));
+            since.take_if(|_| !health.brokers.contains_key(&launch.node));
+        }
+    }
+
     /// Returns the launches of the current step whose brokers are not ready yet.
     pub(super) fn starting_brokers(&self) -> Vec<Launch> {
         let history = &self.history;

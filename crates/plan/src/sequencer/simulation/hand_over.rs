@@ -4,7 +4,7 @@ use super::Scenario;
 use super::driver::{Driver, Fault};
 use super::runs::{METHODS, REVERT, migrated, seeds};
 use crate::sequencer::step::Setup;
-use crate::sequencer::{Action, Ending, Goal};
+use crate::sequencer::{Action, Ending, Goal, Operation};
 
 /// Returns a driver whose migration was completed by a build without the hand-over.
 fn before_hand_over(scenario: &Scenario) -> Driver {
@@ -46,6 +46,20 @@ fn paused_hand_over_repeats_no_earlier_check_and_can_be_omitted() {
             .push("hand-over-unavailable".parse().unwrap());
         driver.assert_migrates();
         assert!(driver.executed().all(Action::is_check));
+    }
+}
+
+#[test]
+fn resumed_run_keeps_the_activity_from_before_the_migration() {
+    for mut scenario in METHODS.map(Scenario::standard) {
+        scenario.manifest.has_containers = true;
+        let mut driver = Driver::paused(&scenario);
+        driver.assert_migrates();
+        assert!(
+            driver
+                .executed()
+                .all(|it| *it != Action::Cluster(Operation::RecordActivity))
+        );
     }
 }
 
