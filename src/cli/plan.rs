@@ -145,6 +145,7 @@ impl Plan {
             };
             return refresh(&request, directory, out);
         }
+        let (images, location) = (self.containers.image.clone(), self.containers.open()?);
         let request = PlanRequest {
             view: View::LOCAL,
             options: Options {
@@ -154,7 +155,7 @@ impl Plan {
                 release: self.release_version.map_or_else(|| hosts.default_release(), Ok)?,
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
-                has_containers: false,
+                can_hand_over: location.is_some(),
                 upgrades_after_finalize: self.upgrade_after_finalize,
                 metrics: self.metrics,
                 has_command_config: self.command_config.is_some(),
@@ -162,7 +163,7 @@ impl Plan {
             },
             broker_configs: self.broker_config,
             from: self.from,
-            images: self.containers.image.clone(),
+            images,
             has_method: self.method.is_some(),
             has_release: self.release_version.is_some(),
             zookeeper_jaas: self.zookeeper_jaas,
@@ -171,11 +172,7 @@ impl Plan {
             clients,
             hosts,
         };
-        let summary = create_plan(
-            request,
-            self.containers.open()?,
-            &self.output.context("pass --output")?,
-        )?;
+        let summary = create_plan(request, location, &self.output.context("pass --output")?)?;
         out.report_unmatched(&self.accept, &summary.report.findings);
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.report.is_clear()))

@@ -133,7 +133,7 @@ impl Plan {
             view: View::LOCAL,
         };
         if plan.has_containers() {
-            plan.manifest.has_containers = true;
+            plan.manifest.can_hand_over = true;
             plan.view = View::container(plan.containers().join(Plan::VIEW), Default::default());
         }
         Ok(plan)

@@ -44,7 +44,7 @@ pub struct Manifest {
     pub keeps_controllers: bool,
     /// True for a Compose project or a StatefulSet. The plan's directory shows that.
     #[serde(skip)]
-    pub has_containers: bool,
+    pub can_hand_over: bool,
     /// True if the cluster ends with its voters in the metadata log (KIP-853).
     pub has_dynamic_quorum: bool,
     /// The principals that the plan adds to `super.users`.
@@ -250,7 +250,16 @@ impl Manifest {
     /// Returns true if the migration ends with the hand-over: a restart of the containers on ordinary definitions.
     pub fn hands_over(&self) -> bool {
         let blocker = Code::HandOverUnavailable.summary_at(Manifest::HAND_OVER);
-        self.has_containers && !self.keeps_controllers && !self.accepted.iter().any(|it| it.covers(&blocker))
+        self.can_hand_over && !self.keeps_controllers && !self.accepted.iter().any(|it| it.covers(&blocker))
+    }
+
+    /// Describes the hand-over and its effect on clients; `None` if the nodes need none.
+    pub fn describe_hand_over(&self) -> Option<&'static str> {
+        self.can_hand_over.then(|| match self.brokers().count() {
+_ if !self.hands_over() => "none; the nodes will keep starting from kraft-bridge's files",
+1 => "the last restart, on the image's own entrypoint; with one broker, it is another outage",
+_ => "the last restart, on the image's own entrypoint; rolling, so replicated topics stay available",
+})
     }
 
     /// Returns the program with which a broker runs the file of `stage`.

@@ -81,7 +81,7 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
     {
         request.options.release = release;
     }
-    request.options.has_containers = true;
+
     Ok((deployment, inspected))
 }
 

@@ -102,8 +102,8 @@ impl Summary {
         fields.extend((!self.is_adopted).then(|| ("restarts:", self.restarts())));
         fields.extend(
             manifest
-                .has_containers
-                .then(|| ("hand-over:", self.hand_over().to_owned())),
+                .describe_hand_over()
+                .map(|it| ("hand-over:", it.to_owned())),
         );
         fields.extend(self.rounds().map(|rounds| ("rounds:", rounds)));
         fields.extend(self.interval().map(|interval| ("interval:", interval)));
@@ -127,18 +127,6 @@ impl Summary {
             }
             Method::Offline => format!("{brokers}, in one outage of all topics"),
             Method::Online => format!("{brokers} and {controllers}, rolling"),
-        }
-    }
-
-    fn hand_over(&self) -> &'static str {
-        match self.manifest.brokers().count() {
-            _ if !self.manifest.hands_over() => {
-                "none; the nodes will keep starting from kraft-bridge's files"
-            }
-            1 => "the last restart, on the image's own entrypoint; with one broker, it is another outage",
-            _ => {
-                "the last restart, on the image's own entrypoint; rolling, so replicated topics stay available"
-            }
         }
     }
 

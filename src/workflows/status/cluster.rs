@@ -199,7 +199,7 @@ pub(super) mod tests {
             raises_protocol: false,
             upgrades_in_dual_write: false,
             keeps_controllers: false,
-            has_containers: false,
+            can_hand_over: false,
             has_dynamic_quorum: false,
             node_principals: Vec::new(),
             removed_brokers: Vec::new(),

@@ -75,8 +75,8 @@ pub struct Options {
     pub has_dynamic_quorum: bool,
     /// True if the cluster ends on kraft-bridge controllers.
     pub keeps_controllers: bool,
-    /// See [`Manifest::has_containers`].
-    pub has_containers: bool,
+    /// See [`Manifest::can_hand_over`].
+    pub can_hand_over: bool,
     /// True if the brokers of an online migration must not be upgraded to the target release during dual write.
     pub upgrades_after_finalize: bool,
     /// The address of a kraft-bridge controller's status page and metrics, unless another node has its port.
@@ -389,7 +389,7 @@ impl<'a> Generator<'a> {
             raises_protocol: releases.raises_protocol,
             upgrades_in_dual_write: matches!(order, Some(Order::SameRelease | Order::InDualWrite)),
             keeps_controllers: options.keeps_controllers,
-            has_containers: options.has_containers,
+            can_hand_over: options.can_hand_over,
             has_dynamic_quorum: options.has_dynamic_quorum,
             node_principals: quorum.added_principals(&self.brokers),
             accepted: options.accepted.clone(),

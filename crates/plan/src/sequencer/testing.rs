@@ -37,7 +37,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         raises_protocol: false,
         upgrades_in_dual_write: false,
         keeps_controllers: false,
-        has_containers: false,
+        can_hand_over: false,
         has_dynamic_quorum: false,
         node_principals: Vec::new(),
         accepted: Vec::new(),

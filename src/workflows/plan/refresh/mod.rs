@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_observe::cluster::RunningConfigs;
 use kraft_bridge_observe::journal::Journal;
@@ -114,9 +114,9 @@ pub(crate) fn refresh_plan(
         .iter()
         .filter(|it| it.is_lasting() && !plan.manifest.accepted.contains(it));
     // Another image may support the hand-over.
-    new.manifest.accepted.retain(|it| {
-        request.images.is_empty() || it.code() != kraft_bridge_diagnostics::Code::HandOverUnavailable
-    });
+    new.manifest
+        .accepted
+        .retain(|it| request.images.is_empty() || it.code() != Code::HandOverUnavailable);
     new.manifest.accepted.extend(lasting.cloned());
     let cluster = seen.outdated.is_none().then_some(&seen.cluster);
     let unwritten = Plan {

@@ -165,7 +165,7 @@ impl Draft {
             release: manifest.release,
             has_dynamic_quorum: manifest.has_dynamic_quorum,
             keeps_controllers: manifest.keeps_controllers,
-            has_containers: manifest.has_containers,
+            can_hand_over: manifest.can_hand_over,
             upgrades_after_finalize: !manifest.upgrades_in_dual_write,
             has_command_config: true,
             accepted: accepted.to_vec(),

@@ -61,7 +61,7 @@ impl Setup {
                 release: Release::V4_4,
                 has_dynamic_quorum: false,
                 keeps_controllers: false,
-                has_containers: false,
+                can_hand_over: false,
                 upgrades_after_finalize: false,
                 metrics: DEFAULT_METRICS,
                 has_command_config: false,

@@ -9,7 +9,7 @@ use crate::sequencer::{Action, Ending, Goal, Operation};
 /// Returns a driver whose migration was completed by a build without the hand-over.
 fn before_hand_over(scenario: &Scenario) -> Driver {
     let mut driver = migrated(scenario);
-    driver.cluster.manifest.has_containers = true;
+    driver.cluster.manifest.can_hand_over = true;
     driver.effects.clear();
     driver
 }
@@ -30,7 +30,7 @@ fn complete_migration_restarts_each_node_once_more() {
 #[test]
 fn paused_hand_over_repeats_no_earlier_check_and_can_be_omitted() {
     for mut scenario in METHODS.map(Scenario::standard) {
-        scenario.manifest.has_containers = true;
+        scenario.manifest.can_hand_over = true;
         let mut driver = Driver::new(&scenario, 1);
         driver.pace.until = Some("confirm the hand-over".to_owned());
         assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
@@ -52,7 +52,7 @@ fn paused_hand_over_repeats_no_earlier_check_and_can_be_omitted() {
 #[test]
 fn resumed_run_keeps_the_activity_from_before_the_migration() {
     for mut scenario in METHODS.map(Scenario::standard) {
-        scenario.manifest.has_containers = true;
+        scenario.manifest.can_hand_over = true;
         let mut driver = Driver::paused(&scenario);
         driver.assert_migrates();
         assert!(

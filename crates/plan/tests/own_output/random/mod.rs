@@ -105,7 +105,7 @@ fn options(rng: &mut Rng, source: KafkaVersion, targets: &[Release], brokers: i3
         controllers.insert(NodeId(id), format!("{host}-{number}:9190").parse().unwrap());
     }
     Options {
-        has_containers: false,
+        can_hand_over: false,
         upgrades_after_finalize: false,
         controllers,
         controller_log_dir: "/var/lib/kafka-controller".to_owned(),
