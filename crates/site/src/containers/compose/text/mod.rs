@@ -127,7 +127,7 @@ fn rewrite_block(
     Ok(result + trailer)
 }
 
-/// Returns the text for a value from an entry's present and earlier versions; `None` if it must be encoded anew.
+/// Returns the text for a value from an entry's present and earlier versions; `None` if it must be encoded again.
 fn reuse(
     versions @ [now, before]: [Option<Known<'_>>; 2],
     value: &Value,
