@@ -10,8 +10,8 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 use serde_json::Value;
 
-use super::definition::{holds_data, is_private, target};
-use super::engine::Mount;
+use super::definition::{holds_data, is_private, target, volume_names};
+use super::engine::{Mount, is_anonymous_volume};
 use super::files::ComposeFiles;
 use super::idle::{Attachment, create};
 use super::ordinary::{self, SECRETS_DIRECTORY};
@@ -200,4 +200,21 @@ pub(super) fn copy_originals(from: &Path, to: &Path, originals: &Path) -> anyhow
         }
     }
     Ok(())
+}
+
+/// Returns the way in which another version or copy of the project could destroy its data.
+pub(super) fn caution(
+    cluster: &Cluster<'_>,
+    files: &ComposeFiles<'_>,
+    uses_zookeeper: bool,
+) -> Option<&'static str> {
+    if uses_zookeeper {
+        return Some(
+            "never start a KRaft-mode version of these files again: it can delete the topics. Commit this one now",
+        );
+    }
+    (cluster.plan.manifest.hands_over() && volume_names(&files.documents).any(is_anonymous_volume)).then_some(
+        "in another copy of the project on this engine, remove the volumes' `name` first: it would use this data, and \
+         `down --volumes` there would delete it",
+    )
 }

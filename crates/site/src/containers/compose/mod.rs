@@ -291,6 +291,9 @@ impl Platform for Project {
         if files.texts.iter().any(|it| it.contains(secrets)) {
             deliverables.next.push(format!("back up {secrets}, which the nodes need. Commit it too: Git takes only the examples for a new clone"));
         }
+        deliverables
+            .next
+            .extend(hand_over::caution(cluster, &files, uses_zookeeper).map(str::to_owned));
         if !uses_zookeeper && deliverables.settings.is_empty() {
             hand_over::copy_originals(
                 &self.private_directory()?,
