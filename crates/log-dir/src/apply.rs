@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::BrokerDirError;
 use super::journal::FILE_NAME as JOURNAL;
 use super::plan::PreparePlan;
+use super::revert::marker;
 use super::scan::LogDir;
 use super::step::{FileChange, FileContent, FileStep};
 
@@ -165,6 +166,7 @@ pub fn apply(plan: &PreparePlan, directories: &[LogDir], files: &mut dyn FileOps
         if before != Some(&journal) {
             files.replace(&[(directory.path.join(JOURNAL), journal.encode())])?;
         }
+        marker::remove(&directory.path, files)?;
     }
     // A stray and the empty replica that it replaces can be in different log directories.
     for restoring in [false, true] {

@@ -41,11 +41,17 @@ pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
 /// A cluster that was migrated, and has then run the workload.
 pub(super) struct Scenario {
     pub(super) migration: Migration,
+    method: &'static str,
 }
 
 impl Scenario {
     /// Starts a cluster in the directory `name`, migrates it with `method`, and runs the workload.
-    pub(super) fn start(name: &str, options: HookedOptions, method: &str, controllers: &[i32]) -> Scenario {
+    pub(super) fn start(
+        name: &str,
+        options: HookedOptions,
+        method: &'static str,
+        controllers: &[i32],
+    ) -> Scenario {
         let migration = Migration::start(name, options, controllers);
         println!(
             "The plan and the nodes' output are in {}",
@@ -54,7 +60,7 @@ impl Scenario {
         migration.plan(method, "");
         migration.apply();
         workload::run(&migration.cluster);
-        Scenario { migration }
+        Scenario { migration, method }
     }
 
     /// Runs `revert` with more arguments, and returns its output. It must exit with `status`.
@@ -119,7 +125,7 @@ impl Scenario {
         // Brokers before 2.6 cannot describe quotas, so this shows that they were in ZooKeeper.
         reverted.insert("quotas", before["quotas"].clone());
         fs::rename(cluster.dir.join("plan"), cluster.dir.join("first-plan")).unwrap();
-        migration.plan("offline", "");
+        migration.plan(self.method, "");
         // The brokers were started with files of the first plan, which the second one has replaced.
         migration.run(&format!("{APPLY} --yes --accept settings-not-checked"), 0);
         migration.assert_running(&cluster.broker_ids(), Some("kafka-new"));

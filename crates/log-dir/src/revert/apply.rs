@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_files::atomic_file::FileError;
 
-use super::RevertPlan;
 use super::journal::FILE_NAME as JOURNAL;
 use super::state::{DirectoryState, FileState, IN_PROGRESS, Stage, exists, reverted_identity};
+use super::{RevertPlan, marker};
 use crate::BrokerDirError;
 use crate::apply::FileOps;
 use crate::coordinator::{CoordinatorTopic, convert_segment};
@@ -72,9 +72,12 @@ impl RevertPlan<'_> {
         files.rename_all(&converted)?;
         for name in state.journal.iter().flat_map(|journal| journal.removed.keys()) {
             let path = state.scan.path.join(name);
-            if exists(&path)? {
+            if path.is_dir() {
                 files.remove_directory(&path)?;
             }
+        }
+        if state.scan.is_metadata {
+            marker::write(&state.scan.path, files)?;
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `meta.properties` | version 0, with `broker.id` and without `cluster.id` |
 //! | replicas that the metadata does not assign to the broker, `-stray` and `-future` directories | set aside |
-//! | `__cluster_metadata-0`, `bootstrap.checkpoint` and the journal of `prepare-broker` | set aside |
+//! | `__cluster_metadata-0`, `bootstrap.checkpoint` and the journal of `prepare-broker` | set aside; a [`marker`] takes the place of the first |
 //! | `remote-log-index-cache`, before 3.6 | set aside |
 //! | `partition.metadata`, before 2.8 | set aside: these releases would not keep it up to date |
 //! | segments of the coordinators' topics, before 3.4.1 | converted; the originals and their indexes are set aside |
@@ -25,6 +25,7 @@ mod apply;
 mod changes;
 mod identity;
 mod journal;
+pub mod marker;
 mod metadata_log;
 mod plan;
 mod replicas;

@@ -1,5 +1,6 @@
 //! The progress of a revert in each log directory.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Code, Finding};
@@ -259,6 +260,9 @@ pub(super) fn fingerprint<'a>(
 
 /// Returns true if the path exists, even as a dangling symbolic link.
 pub(super) fn exists(path: &Path) -> Result<bool, FileError> {
-    let metadata = if_exists(path.symlink_metadata()).map_err(FileError::at(path, "stat"))?;
-    Ok(metadata.is_some())
+    match if_exists(path.symlink_metadata()) {
+        // The marker has replaced the directory.
+        Err(error) if error.kind() == ErrorKind::NotADirectory => Ok(false),
+        result => Ok(result.map_err(FileError::at(path, "stat"))?.is_some()),
+    }
 }

@@ -4,8 +4,10 @@ use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
+use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 
 use super::journal::FILE_NAME as JOURNAL;
+use super::marker;
 use super::state::{self, DirectoryState, FileState, IN_PROGRESS, Stage, exists};
 use crate::apply::FileOps;
 use crate::{BrokerDirError, LogDir};
@@ -54,8 +56,13 @@ impl<'a> RevertUndo<'a> {
         }
         for state in &self.states {
             let journal = state.scan.path.join(JOURNAL);
-            let [a, b] = [&state.identity_path(), &journal].map(|path| sibling(path, TEMPORARY_SUFFIX));
-            remove_existing([a, b, state.identity_backup(), journal].into_iter(), files)?;
+            let replaced = [
+                state.identity_path(),
+                journal.clone(),
+                state.scan.path.join(METADATA_PARTITION),
+            ];
+            let temporaries = replaced.iter().map(|path| sibling(path, TEMPORARY_SUFFIX));
+            remove_existing(temporaries.chain([state.identity_backup(), journal]), files)?;
         }
         Ok(started.iter().map(|(state, _)| state.scan.path.clone()).collect())
     }
@@ -93,6 +100,7 @@ fn restore(
             .map(|file| (file.aside.clone(), file.path.clone()))
             .collect()
     };
+    marker::remove(&state.scan.path, files)?;
     files.rename_all(&renames(true))?;
     let converted = journaled.iter().filter(|file| file.converted.is_some());
     remove_existing(converted.map(FileState::temporary), files)?;

@@ -9,6 +9,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
 use kraft_bridge_files::user::{is_writable, nearest_existing};
 use kraft_bridge_files::{DirLock, handle, private};
+use kraft_bridge_log_dir::revert::marker;
 use kraft_bridge_log_dir::{LogDir, ReplicaKind, ReplicaName, aside_name, log_dir_paths, log_dirs};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{
@@ -129,7 +130,9 @@ pub(super) fn remove_unused_metadata_log(config: &KafkaConfig, cluster_id: &str)
 pub(super) fn restore_zookeeper_mode(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<()> {
     for (path, identity) in identities(config, cluster_id)? {
         let _lock = lock(&path)?;
-        set_aside(&path, METADATA_PARTITION)?;
+        if marker::find(&path).is_none() {
+            set_aside(&path, METADATA_PARTITION)?;
+        }
         if identity.version != 0 {
             let restored = MetaProperties {
                 version: 0,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
-use kraft_bridge_log_dir::revert::RevertUndo;
+use kraft_bridge_log_dir::revert::{RevertUndo, marker};
 use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_observe::report_time;
@@ -177,7 +177,10 @@ impl Runner<'_> {
         process::require_stopped(config, Duration::ZERO)?;
         let paths = log_dir_paths(config);
         let log = config.metadata_log_dir.join(METADATA_PARTITION);
-        let names = if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?;
+        let names = match marker::find(&config.metadata_log_dir) {
+            Some(_) => None,
+            None => if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?,
+        };
         let metadata = stamp(names.iter().flatten().map(|name| log.join(name)).collect())?;
         let rewritten = paths
             .iter()

@@ -121,6 +121,9 @@ impl StagedDirectory {
         rename(&staging.join(META_PROPERTIES), &staged_identity)?;
         for name in [METADATA_PARTITION, BOOTSTRAP_CHECKPOINT] {
             if staging.join(name).exists() {
+                if self.target.join(name).is_file() {
+                    remove_all(&self.target.join(name))?;
+                }
                 rename(&staging.join(name), &self.target.join(name))?;
             }
         }
@@ -154,7 +157,9 @@ fn check_unoccupied(
             ))),
         };
     }
-    if is_metadata && let Some(name) = entries.iter().find(|name| *name == METADATA_PARTITION) {
+    // A regular file of this name is the marker that a revert leaves.
+    let is_log = |name: &&String| *name == METADATA_PARTITION && !target.join(name).is_file();
+    if is_metadata && let Some(name) = entries.iter().find(is_log) {
         return Err(occupied(format!(
             "directory contains {name} from an earlier attempt; move it away. If brokers have run with it, \
              keep it and do not migrate again: it is the cluster's metadata"

@@ -283,6 +283,18 @@ fn only_assigned_and_deleted_replicas_remain() {
 }
 
 #[test]
+fn marker_is_only_in_a_reverted_metadata_log_directory() {
+    let broker = reverted("3.9");
+    let marked = || ["a", "meta"].map(|name| marker::find(&broker.path(name)).is_some());
+    assert_eq!(marked(), [false, true]);
+
+    broker.undo(&mut Disk).unwrap();
+    fs::remove_dir_all(broker.path("meta/__cluster_metadata-0")).unwrap();
+    marker::write(&broker.path("meta"), &mut Disk).unwrap();
+    assert_eq!(marked(), [false, false]);
+}
+
+#[test]
 fn replica_of_an_earlier_topic_with_the_same_name_is_set_aside() {
     let mut broker = Broker::new();
     broker.add_topic("deleted", Uuid::from_u128(1_004), &[&[1]]);
