@@ -8,6 +8,8 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::variables::JMX_PORT;
+
 /// Prefixes of the options that each release's start script sets, or that are specific to one release of Java.
 #[rustfmt::skip]
 pub const RELEASE_SPECIFIC: [&str; 12] = [
@@ -28,6 +30,13 @@ pub const DEFAULT_TUNING: [&str; 7] = [
     "-XX:+DisableExplicitGC",
     "-XX:MaxInlineLevel=15",
     "-Djava.awt.headless=true",
+];
+/// The options of JMX that Kafka's scripts apply by default. They have no effect without a port.
+pub const DEFAULT_JMX: [&str; 4] = [
+    "-Dcom.sun.management.jmxremote",
+    "-Dcom.sun.management.jmxremote=true",
+    "-Dcom.sun.management.jmxremote.authenticate=false",
+    "-Dcom.sun.management.jmxremote.ssl=false",
 ];
 /// Parts of the options that a migration makes obsolete, or whose loss shows in the log files or in a failed start.
 #[rustfmt::skip]
@@ -153,7 +162,10 @@ impl Jvm {
             let options = jvm.options.iter();
             BTreeMap::from_iter(options.filter_map(|it| identify(it).map(|(id, value)| (id, (value, it)))))
         });
-        was.retain(|_, (_, option)| is_compared(option));
+        let has_port = self.last(&[JMX_PORT]).is_some();
+        was.retain(|_, (_, option)| {
+            is_compared(option) && (has_port || !DEFAULT_JMX.contains(&option.as_str()))
+        });
         let lost = was.into_iter().filter_map(|((kind, name), (value, _))| {
             let problem = match now.get(&(kind, name.clone())) {
                 Some((other, _)) if *other == value => return None,
@@ -264,6 +276,8 @@ mod tests {
             ("-javaagent:/a/jmx-0.20.0.jar=7071:/a/x.yml", "-javaagent:/a/jmx-0.20.0.jar=7072:/a/x.yml", "Blocker jmx"),
             ("-javaagent:/a/jmx.jar -Dtoken=made-up", "", "Blocker -Dtoken, Blocker jmx"),
             ("-Dcom.sun.management.jmxremote", "-Dcom.sun.management.jmxremote=true", ""),
+            ("-Dcom.sun.management.jmxremote.ssl=false", "", ""),
+            ("-Dcom.sun.management.jmxremote.ssl=false -Dcom.sun.management.jmxremote.port=1", "-Dcom.sun.management.jmxremote.port=1", "Blocker -Dcom.sun.management.jmxremote.ssl"),
             ("-XX:-UseG1GC -XX:+UseG1GC", "-XX:-UseG1GC -XX:+UseG1GC", ""),
             ("-XX:+UseZGC", "-XX:+UseZGC -XX:-UseZGC", "Blocker -XX:UseZGC"),
             ("-Dtoken=made-up", "-Dtoken=made-up-too", "Blocker -Dtoken"),

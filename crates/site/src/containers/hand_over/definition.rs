@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_config::environment;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, CONTROLLER_QUORUM_VOTERS, LISTENERS, PROCESS_ROLES};
-use kraft_bridge_node::kafka::jvm::NO_DNS_CACHE;
+use kraft_bridge_node::kafka::jvm::{DEFAULT_JMX, NO_DNS_CACHE};
 use kraft_bridge_node::kafka::variables::HEAP;
 use kraft_bridge_node::kafka::{Settings, encode};
 use kraft_bridge_plan::Manifest;
@@ -25,15 +25,8 @@ const LOG_LEVELS: [&str; 3] = [
 ];
 /// The variables from which both entrypoints derive the options of JMX.
 const JMX_INPUTS: [&str; 3] = ["KAFKA_JMX_PORT", "KAFKA_JMX_HOSTNAME", JMX];
-/// The options that the entrypoints and Kafka's scripts apply anyway.
-const DEFAULT_OPTIONS: [&str; 6] = [
-    "-Xmx1G",
-    "-Xms1G",
-    "-Dcom.sun.management.jmxremote",
-    "-Dcom.sun.management.jmxremote=true",
-    "-Dcom.sun.management.jmxremote.authenticate=false",
-    "-Dcom.sun.management.jmxremote.ssl=false",
-];
+/// The heap that Kafka's script applies anyway.
+const DEFAULT_HEAP: [&str; 2] = ["-Xmx1G", "-Xms1G"];
 /// The variables that name a file in `/etc/kafka/secrets`, each with the one that an entrypoint derives from it. It
 /// reads the last two only if clients authenticate with certificates.
 const TLS_FILES: [(&str, &str); 5] = [
@@ -109,7 +102,9 @@ impl Definition {
             LOGGING => references::paths([&*value])
                 .iter()
                 .all(|it| self.files.remove(it).is_none()),
-            HEAP | JMX | OPTIONS => !value.split_whitespace().all(|it| DEFAULT_OPTIONS.contains(&it)),
+            HEAP | JMX | OPTIONS => !value
+                .split_whitespace()
+                .all(|it| DEFAULT_HEAP.contains(&it) || DEFAULT_JMX.contains(&it)),
             _ => true,
         });
     }
