@@ -73,12 +73,19 @@ impl Driver<'_> {
 
     /// Passes the brokers that a migration has started in their latest KRaft-mode stage to the tracker.
     pub(super) fn expose_clients(&self) -> anyhow::Result<()> {
-        let running = self.position()?.running;
-        let launches = self.broker_ids().into_iter().filter_map(|id| running.get(&id));
+        let (Some(tracker), Goal::Migrate) = (&self.tracker, self.goal) else {
+            return Ok(());
+        };
+        let (position, brokers) = (self.position()?, self.broker_ids().into_iter());
+        let launches = brokers.clone().filter_map(|id| position.running.get(&id));
         let latest = launches
             .filter(|it| matches!(it.stage, Stage::Kraft | Stage::Final))
             .max_set_by_key(|it| it.stage);
-        if let (Some(tracker), Some(first), Goal::Migrate) = (&self.tracker, latest.first(), self.goal) {
+        if !position.handed_over.is_empty() {
+            tracker
+                .lock()
+                .expose_hand_over(brokers.filter(|id| position.handed_over.contains(id)).collect());
+        } else if let Some(first) = latest.first() {
             tracker
                 .lock()
                 .expose(first.stage, latest.iter().map(|it| it.node).collect());

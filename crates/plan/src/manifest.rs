@@ -256,10 +256,10 @@ impl Manifest {
     /// Describes the hand-over and its effect on clients; `None` if the nodes need none.
     pub fn describe_hand_over(&self) -> Option<&'static str> {
         self.can_hand_over.then(|| match self.brokers().count() {
-_ if !self.hands_over() => "none; the nodes will keep starting from kraft-bridge's files",
-1 => "the last restart, on the image's own entrypoint; with one broker, it is another outage",
-_ => "the last restart, on the image's own entrypoint; rolling, so replicated topics stay available",
-})
+            _ if !self.hands_over() => "none; the nodes will keep starting from kraft-bridge's files",
+            1 => "a last restart, on the image's entrypoint; with one broker, another outage",
+            _ => "a last rolling restart, on the image's entrypoint",
+        })
     }
 
     /// Returns the program with which a broker runs the file of `stage`.

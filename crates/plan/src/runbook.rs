@@ -132,7 +132,10 @@ fn list(manifest: &Manifest, steps: &[Step]) -> String {
     let is_rollback = !steps.contains(&Step::Confirm);
     let line = |(number, step): (usize, &Step)| {
         let details = details(manifest, *step, is_rollback);
-        format!("{number}. **{}.** {details}\n", step.title(manifest))
+        format!(
+            "{number}. **{}.** {details}\n",
+            step.title_after(&steps[..number - 1], manifest)
+        )
     };
     (1..).zip(steps).map(line).collect()
 }

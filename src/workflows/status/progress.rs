@@ -121,6 +121,7 @@ mod tests {
                 is_start_in_doubt: false,
                 is_at_hand_over: false,
                 has_confirmed_hand_over: false,
+                handed_over: Vec::new(),
                 running: [].into(),
                 unchecked: Vec::new(),
                 down: Vec::new(),

@@ -355,3 +355,18 @@ fn job_that_ended_before_the_restart_is_only_a_warning() {
     cluster.outage = CHANGE - 4..CHANGE - 3;
     assert_eq!(cluster.start().finish(), [Code::ClientSilent]);
 }
+
+#[test]
+fn success_before_the_hand_over_does_not_count() {
+    let mut cluster = Cluster::new(|t| steady(t.min(CHANGE + 20))).start();
+    cluster.restart(2);
+    cluster.run(15);
+    cluster.tracker.expose_hand_over([].into());
+    cluster.run(6);
+    cluster.tracker.expose_hand_over([NodeId(0)].into());
+
+    assert_eq!(
+        cluster.check(Extent::Final).0,
+        Cluster::new(stopped).start().check(Extent::Final).0
+    );
+}

@@ -29,6 +29,8 @@ pub struct Tracker {
     /// The reason why no sample of the recording was complete.
     pub(super) recording_gap: Option<String>,
     pub(super) stage: Option<Stage>,
+    #[serde(default)]
+    is_in_hand_over: bool,
     #[serde(skip)]
     pub(super) run: Run,
 }
@@ -100,6 +102,14 @@ impl Tracker {
             self.run.time_ms = None;
             self.signals.values_mut().for_each(Signal::reset_trial);
         }
+    }
+
+    /// Notes the brokers that the hand-over has restarted. A client's success before it no longer counts.
+    pub fn expose_hand_over(&mut self, restarted: BTreeSet<NodeId>) {
+        if !self.is_in_hand_over {
+            (self.is_in_hand_over, self.stage) = (true, None);
+        }
+        self.expose(Stage::Final, restarted);
     }
 
     /// Begins a check, which needs samples from after this call. It gives an `accepted` client no new time to recover.

@@ -45,21 +45,23 @@ impl Situation<'_> {
     /// Returns true if the current step has yet to restart a node for the hand-over.
     pub(super) fn awaits_hand_over(&self, node: NodeId) -> bool {
         let procedure = self.history.procedure();
-        // A pod that is evicted while another is stopped returns with the earlier definition.
-        let is_direct =
-            self.manifest.hands_over() && self.observation.states.get(&node) == Some(&NodeState::Running);
         let restarted = procedure.step().and_then(Step::starts);
-        procedure.has_confirmed_hand_over()
-            && restarted.is_some_and(|(group, _)| group.ids(self.manifest).contains(&node))
-            && (is_direct || !self.history.handed_over.contains(&node))
-            && !self.is_handed_over(node)
+        let is_in_step = restarted.is_some_and(|(group, _)| group.ids(self.manifest).contains(&node));
+        let needs_restart = match self.observation.states.get(&node) {
+            // If the operator abandons it, the pods of a set must again share one template.
+            Some(NodeState::HandedOver) => !self.manifest.hands_over(),
+            // A pod that is evicted while another is stopped returns with the earlier definition.
+            Some(NodeState::Running) => self.manifest.hands_over(),
+            _ => self.manifest.hands_over() && !self.history.handed_over.contains(&node),
+        };
+        procedure.has_confirmed_hand_over() && is_in_step && needs_restart
     }
 
     pub(super) fn hand_over_question(&self) -> String {
         let effect = match self.manifest.brokers().count() {
             1 => "The only broker restarts, so the cluster is unavailable meanwhile.",
             _ => {
-                "The nodes restart in turn. A partition with one replica is unavailable while its broker restarts."
+                "They restart in turn. A partition without a spare in-sync replica rejects writes meanwhile."
             }
         };
         format!("Restart the nodes with the definitions above? {effect}")

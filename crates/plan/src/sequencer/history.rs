@@ -165,6 +165,11 @@ impl History {
         self.repairs.first().copied().or(self.procedure().step())
     }
 
+    /// Returns the title of `step`, which is the current one.
+    pub(super) fn title(&self, step: Step, manifest: &Manifest) -> String {
+        step.title_after(self.procedure().finished(), manifest)
+    }
+
     pub(super) fn is_repairing(&self) -> bool {
         !self.repairs.is_empty()
     }
@@ -398,6 +403,9 @@ impl History {
     }
 
     fn finish(&mut self, step: Step, time: Timestamp) {
+        if step == Step::ConfirmHandOver {
+            self.handed_over.clear();
+        }
         self.procedure_mut().finish(step);
         match &mut self.revert {
             Some(revert) => revert.finish(step),

@@ -193,6 +193,8 @@ pub struct Position {
     pub is_at_hand_over: bool,
     /// True if the nodes are to start on ordinary definitions.
     pub has_confirmed_hand_over: bool,
+    /// The nodes that the hand-over has started.
+    pub handed_over: Vec<NodeId>,
     /// The last launch of each node. A controller that was never started is missing.
     pub running: BTreeMap<NodeId, Launch>,
     /// The nodes that the plan has stopped or started, and that have not been ready since.
@@ -228,7 +230,7 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
     Ok(Position {
         finished: history.procedure().next,
         total: history.procedure().steps.len(),
-        next: history.step().map(|step| step.title(manifest)),
+        next: history.step().map(|step| history.title(step, manifest)),
         goal: history.goal(),
         is_at_confirmation: history.procedure().is_at_confirmation(),
         is_past_rollback: history.is_past_rollback(),
@@ -238,6 +240,7 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
         is_start_in_doubt: history.is_start_in_doubt(),
         is_at_hand_over: history.procedure().is_at_hand_over(),
         has_confirmed_hand_over: history.procedure().has_confirmed_hand_over(),
+        handed_over: history.handed_over.iter().copied().collect(),
         unchecked: down.iter().copied().filter(is_unchecked).collect(),
         down,
         revert: history.revert.map(|revert| revert.state),

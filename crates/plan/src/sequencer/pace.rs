@@ -9,7 +9,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::history::{History, Process};
 use super::situation::{Situation, elapsed};
-use super::step::{Group, Step};
+use super::step::{Group, Step, titles};
 use super::{Progress, Rejection};
 use crate::{Manifest, Method};
 
@@ -171,11 +171,7 @@ impl Pacer {
 /// runs to a later step with the same title.
 fn find_step(name: &str, manifest: &Manifest, history: &History) -> Result<usize, Rejection> {
     let procedure = history.procedure();
-    let titles = procedure
-        .steps
-        .iter()
-        .map(|step| step.title(manifest))
-        .enumerate();
+    let titles = titles(&procedure.steps, manifest).enumerate();
     let matches = |(index, title): &(usize, String)| match name.parse::<usize>() {
         Ok(number) => number == index + 1,
         Err(_) => title.to_lowercase().contains(&name.to_lowercase()),

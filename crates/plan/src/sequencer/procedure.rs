@@ -61,7 +61,7 @@ impl Procedure {
         self.next = self.resume_at;
     }
 
-    /// Adds the hand-over to a migration that is complete without it, or drops one that has not begun, as the `recorded`
+    /// Adds the hand-over to a migration that is complete without it, or drops an unfinished one, as the `recorded`
     /// steps or else this build's require.
     pub(super) fn fit_hand_over(&mut self, recorded: Option<&[Step]>) {
         let steps = recorded.unwrap_or(&self.own_steps);
@@ -69,6 +69,12 @@ impl Procedure {
         self.next = match (start(&self.steps), start(steps)) {
             (None, Some(start)) if self.step().is_none() => start,
             (_, None) if self.is_at_hand_over() => steps.len(),
+            (Some(start), None) if start < self.resume_at && self.step().is_some() => {
+                // The remaining restarts end on the direct start, so they must not count as a hand-over.
+                self.steps.remove(start);
+                (self.next, self.resume_at) = (self.next - 1, self.resume_at - 1);
+                return;
+            }
             _ => return,
         };
         self.steps = steps.to_vec();
@@ -80,7 +86,11 @@ impl Procedure {
     }
 
     pub(super) fn has_confirmed_hand_over(&self) -> bool {
-        self.steps[..self.next].contains(&Step::ConfirmHandOver)
+        self.finished().contains(&Step::ConfirmHandOver)
+    }
+
+    pub(super) fn finished(&self) -> &[Step] {
+        &self.steps[..self.next]
     }
 
     fn resume_point_in(&self, steps: &[Step]) -> Option<usize> {

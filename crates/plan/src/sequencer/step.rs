@@ -268,6 +268,12 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
     }
 }
 
+pub(super) fn titles(steps: &[Step], manifest: &Manifest) -> impl Iterator<Item = String> + Clone {
+    (0..)
+        .zip(steps)
+        .map(|(index, step)| step.title_after(&steps[..index], manifest))
+}
+
 pub(super) fn check_transactions(point: RestartPoint) -> Step {
     Step::Cluster(Operation::CheckTransactions(point))
 }
@@ -342,6 +348,16 @@ impl Step {
                 Some((Group::Controllers, setup))
             }
             _ => None,
+        }
+    }
+
+    /// Returns the title of the step where it follows the `earlier` ones.
+    pub(crate) fn title_after(self, earlier: &[Step], manifest: &Manifest) -> String {
+        let is_hand_over = manifest.hands_over() && earlier.contains(&Step::ConfirmHandOver);
+        match self {
+            Step::RestartBrokers(_) if is_hand_over => "Hand over the brokers".to_owned(),
+            Step::RestartControllers(_) if is_hand_over => "Hand over the controllers".to_owned(),
+            _ => self.title(manifest),
         }
     }
 

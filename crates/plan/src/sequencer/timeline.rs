@@ -157,7 +157,7 @@ impl Timeline {
                 }
                 (
                     MilestoneKind::Step,
-                    step.title(manifest),
+                    history.title(*step, manifest),
                     self.step_began.replace(time),
                 )
             }
@@ -179,7 +179,7 @@ impl Timeline {
             Event::Failed { problem } => {
                 // Some operations are retried every second.
                 self.milestones.pop_if(|last| last.kind == MilestoneKind::Failure);
-                let title = step.map(|step| step.title(manifest)).unwrap_or_default();
+                let title = step.map(|step| history.title(step, manifest)).unwrap_or_default();
                 (
                     MilestoneKind::Failure,
                     Milestone::failure_text(&title, problem),

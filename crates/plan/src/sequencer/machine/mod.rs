@@ -27,7 +27,7 @@ use super::mismatch::stale_capture;
 use super::pace::{Pace, Pacer};
 use super::preconditions::Preconditions;
 use super::situation::{Decision, Done, Situation, elapsed};
-use super::step::{Group, Step};
+use super::step::{Group, Step, titles};
 use super::{
     Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, ProcessReports,
     Progress, Rejection, Remedy, Scope, Task,
@@ -188,10 +188,7 @@ impl Sequencer {
 
     /// Returns the titles of the steps that remained at the beginning, or when the cluster last required others.
     pub fn planned(&self) -> Vec<String> {
-        self.planned
-            .iter()
-            .map(|step| step.title(&self.manifest))
-            .collect()
+        titles(&self.planned, &self.manifest).collect()
     }
 
     /// Returns true if `operation` is among the planned steps.
@@ -393,7 +390,10 @@ impl Sequencer {
     fn announce(&mut self, step: Step) {
         if self.step_since.is_none() {
             self.step_since = Some(self.now);
-            let (title, total) = (step.title(&self.manifest), self.history.procedure().steps.len());
+            let (title, total) = (
+                self.history.title(step, &self.manifest),
+                self.history.procedure().steps.len(),
+            );
             self.report(Progress::Started {
                 number: total.min(self.history.procedure().next + 1),
                 total,
@@ -562,7 +562,10 @@ impl Sequencer {
     }
 
     fn fail(&mut self, problem: String) {
-        let step = self.history.step().map(|step| step.title(&self.manifest));
+        let step = self
+            .history
+            .step()
+            .map(|step| self.history.title(step, &self.manifest));
         self.effects.push(Effect::Exit(Ending::Failed {
             step: step.unwrap_or_else(|| "Check the state of the cluster".to_owned()),
             problem,

@@ -50,6 +50,26 @@ fn paused_hand_over_repeats_no_earlier_check_and_can_be_omitted() {
 }
 
 #[test]
+fn abandoned_hand_over_restarts_no_further_node_and_can_be_repeated() {
+    for scenario in METHODS.map(Scenario::standard) {
+        let mut driver = before_hand_over(&scenario);
+        driver.pace.until = Some("hand over the brokers".to_owned());
+        assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+        driver.pace.until = None;
+        for (accepted, starts) in [
+            (vec!["hand-over-unavailable".parse().unwrap()], 0),
+            (Vec::new(), 6),
+        ] {
+            driver.cluster.manifest.accepted = accepted;
+            driver.effects.clear();
+            driver.assert_migrates();
+            driver.assert_migrates();
+            assert_eq!(driver.transcript().matches("start ").count(), starts);
+        }
+    }
+}
+
+#[test]
 fn resumed_run_keeps_the_activity_from_before_the_migration() {
     for mut scenario in METHODS.map(Scenario::standard) {
         scenario.manifest.can_hand_over = true;
