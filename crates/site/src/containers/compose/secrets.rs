@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::handle;
 
 use super::engine::Container;
 use super::{CONFIG_MOUNT, PRIVATE_DIRECTORY, Project};
@@ -114,7 +115,9 @@ pub(super) fn variable_names(container: &Container) -> anyhow::Result<Vec<String
 }
 
 pub(super) fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
-    fs::set_permissions(path, Permissions::from_mode(mode)).map_err(FileError::at(path, "set the mode of"))
+    handle::open(path)
+        .and_then(|file| file.set_permissions(Permissions::from_mode(mode)))
+        .map_err(FileError::at(path, "set the mode of"))
 }
 
 #[cfg(test)]
