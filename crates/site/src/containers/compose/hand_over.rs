@@ -202,19 +202,20 @@ pub(super) fn copy_originals(from: &Path, to: &Path, originals: &Path) -> anyhow
     Ok(())
 }
 
-/// Returns the way in which another version or copy of the project could destroy its data.
-pub(super) fn caution(
-    cluster: &Cluster<'_>,
-    files: &ComposeFiles<'_>,
-    uses_zookeeper: bool,
-) -> Option<&'static str> {
-    if uses_zookeeper {
-        return Some(
-            "never start a KRaft-mode version of these files again: it can delete the topics. Commit this one now",
-        );
+/// Returns what the owner must know before the project is committed or copied.
+pub(super) fn advice(cluster: &Cluster<'_>, files: &ComposeFiles<'_>, uses_zookeeper: bool) -> Vec<String> {
+    let mut lines = Vec::new();
+    if files.texts.iter().any(|it| it.contains(SECRETS_DIRECTORY)) {
+        lines.push(format!(
+            "back up {SECRETS_DIRECTORY}: the nodes need its secrets, and Git tracks only its examples"
+        ));
     }
-    (cluster.plan.manifest.hands_over() && volume_names(&files.documents).any(is_anonymous_volume)).then_some(
-        "in another copy of the project on this engine, remove the volumes' `name` first: it would use this data, and \
-         `down --volumes` there would delete it",
-    )
+    if !uses_zookeeper
+        && cluster.plan.manifest.hands_over()
+        && volume_names(&files.documents).any(is_anonymous_volume)
+    {
+        lines.push("in another copy of the project on this engine, remove the volumes' `name` first: it would use this data, \
+             and `down --volumes` there could delete it".to_owned());
+    }
+    lines
 }

@@ -29,6 +29,7 @@ use anyhow::Context;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::replace_with_mode;
 use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_plan::quoted;
 use kraft_bridge_plan::sequencer::{NodeState, NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -80,6 +81,22 @@ impl Project {
             .env("COMPOSE_IGNORE_ORPHANS", "true")
             .env("COMPOSE_REMOVE_ORPHANS", "false");
         command
+    }
+
+    /// Returns a `docker compose` command that the operator can run in the project's directory.
+    fn advice(&self, arguments: &str) -> String {
+        let relative = |path: &PathBuf| quoted(path.strip_prefix(&self.directory).unwrap_or(path));
+        let mut words = vec!["docker compose".to_owned()];
+        if !self.directory.ends_with(&self.name) {
+            words.push(format!("-p {}", self.name));
+        }
+        words.extend(self.files.iter().map(|it| format!("-f {}", relative(it))));
+        words.extend(
+            self.env_files
+                .iter()
+                .map(|it| format!("--env-file {}", relative(it))),
+        );
+        format!("{} {arguments}", words.join(" "))
     }
 
     /// Makes the containers of `services`, and no others, match the files.
@@ -287,13 +304,9 @@ impl Platform for Project {
         if !deliverables.settings.is_empty() {
             deliverables.secret.push(self.directory.join(PRIVATE_DIRECTORY));
         }
-        let secrets = ordinary::SECRETS_DIRECTORY;
-        if files.texts.iter().any(|it| it.contains(secrets)) {
-            deliverables.next.push(format!("back up {secrets}, which the nodes need. Commit it too: Git takes only the examples for a new clone"));
-        }
         deliverables
             .next
-            .extend(hand_over::caution(cluster, &files, uses_zookeeper).map(str::to_owned));
+            .extend(hand_over::advice(cluster, &files, uses_zookeeper));
         if !uses_zookeeper && deliverables.settings.is_empty() {
             hand_over::copy_originals(
                 &self.private_directory()?,
@@ -301,7 +314,7 @@ impl Platform for Project {
                 &self.originals,
             )?;
             deliverables.next.push(format!(
-                "Kafka no longer needs {PRIVATE_DIRECTORY}; delete it with the plan"
+                "Kafka no longer needs {PRIVATE_DIRECTORY}; delete it when you delete the plan"
             ));
         }
         Ok(deliverables)

@@ -43,8 +43,9 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
         let mut commands = copies.map(|(copy, file)| format!("cp {} {}", quoted(&copy), quoted(file)));
         bail!(
             "no container mounts the volume {volume} any more, which has data of the cluster\n\
-             run `{} && docker compose up -d`, and then this command again",
-            commands.join(" && ")
+             run `{} && {}`, and then this command again",
+            commands.join(" && "),
+            project.advice("up -d")
         );
     }
     let mut containers = project.containers_of(&services)?;

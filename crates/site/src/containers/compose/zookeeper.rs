@@ -81,9 +81,10 @@ pub(super) fn remove(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result
     {
         let service = container.service();
         let fix = if ensemble.contains(&service) {
-            "once no service needs it, run `docker compose up -d --remove-orphans`, which keeps its volumes"
+            let command = project.advice("up -d --remove-orphans");
+            format!("once no service needs it, run `{command}`, which keeps its volumes")
         } else {
-            "zookeeper.connect did not contain its name; once no service needs it, remove it from the Compose file"
+            "zookeeper.connect did not name it; remove it once no service needs it".to_owned()
         };
         let finding = Code::ZookeeperStillReferenced
             .at(format!("service {service}"), "ZooKeeper's container still exists");

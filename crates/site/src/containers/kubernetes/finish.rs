@@ -57,7 +57,10 @@ impl StatefulSet {
                 "move {directory} out of the plan, and deploy BOTH files: pruning deletes what is missing. \
                  ZooKeeper is in neither; keep it for as long as you may need `revert`"
             ));
-            next.push(format!("delete secret/{} with the plan", self.backup_name()));
+            next.push(format!(
+                "when you delete the plan, also delete its backup, secret/{}",
+                self.backup_name()
+            ));
         }
         let mut findings = not_restarted(&self.snapshot_in(Role::Broker, &objects))?;
         if uses_zookeeper {
