@@ -38,6 +38,8 @@ spec:
             - -ec
             - |
               export KAFKA_BROKER_ID=${HOSTNAME##*-}
+              racks=(east west)
+              export KAFKA_BROKER_RACK=${racks[KAFKA_BROKER_ID]}
               export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$HOSTNAME.cp-kafka-headless.$POD_NAMESPACE:9092
               exec /etc/confluent/docker/run
           env:

@@ -5,9 +5,10 @@ use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
 use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
-    APPLY, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC, assert_contains,
-    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, assert_retention,
-    latest_version, wait_for_output, wait_until_rejected,
+    APPLY, ENTRYPOINT_FAILED, FAILING_IMAGE, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC,
+    WORKING_IMAGE, abandon_hand_over, assert_contains, assert_exit_fails_at_once,
+    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version, wait_for_output,
+    wait_until_rejected,
 };
 
 const PROJECT: &str = "--compose compose.yaml";
@@ -22,8 +23,10 @@ fn anonymous_volume_migrates_offline_and_reverts() {
     let host = Host::start("compose-offline", "wurstmeister");
     let (volumes, others) = (host.run(VOLUMES), other_containers(&host));
     let traffic = Traffic::start(&host, "migration", SENDS);
+    host.script("images overriding failing");
+    let image = "kraft-bridge-test/overriding:1";
     host.kraft_bridge(
-        &format!("plan {PROJECT} --method offline --dynamic-quorum --output plan"),
+        &format!("plan {PROJECT} --method offline --dynamic-quorum --image {image} --output plan"),
         0,
     );
     host.kraft_bridge("rehearse plan", 0);
@@ -35,12 +38,12 @@ fn anonymous_volume_migrates_offline_and_reverts() {
         !processes.contains("kafka.Kafka"),
         "`up` started the stopped broker"
     );
-    // This ends as version 0.2.0 did.
-    host.kraft_bridge(&format!("{APPLY} --yes --accept hand-over-unavailable"), 0);
-    host.kraft_bridge(
-        &format!("plan --refresh plan --image apache/kafka:{KAFKA_NEWEST}"),
-        0,
+    abandon_hand_over(
+        &host,
+        &["error[hand-over-unavailable]", "num.partitions=7"],
+        FAILING_IMAGE,
     );
+    abandon_hand_over(&host, &[ENTRYPOINT_FAILED], WORKING_IMAGE);
     let before = start_times(&host);
     assert_contains(&host.kraft_bridge(APPLY, 1), "+      KAFKA_PROCESS_ROLES: ");
     assert_eq!(start_times(&host), before, "the hand-over was not confirmed");
@@ -61,8 +64,10 @@ fn anonymous_volume_migrates_offline_and_reverts() {
     assert_eq!(state(), before, "the dry run changed the project");
 
     let traffic = Traffic::start(&host, "revert", SENDS);
+    host.run("cp compose.yaml kraft.yaml");
     host.kraft_bridge(REVERT, 0);
     let revert = traffic.finish();
+    assert_kraft_mode_is_rejected(&host);
     down_and_up(&host);
     assert_served(&host, &[migration, revert]);
     assert_version(&host, &["kafka"], "2.8.2");
@@ -228,6 +233,14 @@ fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
 
     assert_served(&host, &[sends]);
     assert!(!host.kraft_bridge("status plan", 0).contains(OVERWRITTEN));
+}
+
+/// Starts the reverted broker from the file that was committed after the migration.
+fn assert_kraft_mode_is_rejected(host: &Host) {
+    host.run("docker compose stop --timeout 120 kafka");
+    let output = host.shell("! timeout 2m docker compose -f kraft.yaml run --rm -T --no-deps kafka 2>&1");
+    assert_contains(&output, "__cluster_metadata-0");
+    assert_contains(&output, "Exiting Kafka due to fatal exception");
 }
 
 /// Rolls back while nodes are held whose stop the journal does not show, so that their settings are unknown.

@@ -8,9 +8,10 @@ use serde_json::json;
 
 use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
-    APPLY, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC, assert_contains,
-    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, assert_retention,
-    latest_version, wait_for_output, wait_until_rejected,
+    APPLY, ENTRYPOINT_FAILED, FAILING_IMAGE, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC,
+    WORKING_IMAGE, abandon_hand_over, assert_contains, assert_exit_fails_at_once,
+    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version, wait_for_output,
+    wait_until_rejected,
 };
 
 const CLAIMS: &str =
@@ -74,12 +75,24 @@ fn ordered_set_migrates_offline_and_reverts() {
     let host = Host::start("kubernetes-offline", "cp-chart");
     let claims = host.run(CLAIMS);
     let mut traffic = Traffic::start(&host, "migration", SENDS);
-    host.kraft_bridge("plan --statefulset cp-kafka --method offline --output plan", 0);
+    host.script("images failing");
+    host.kraft_bridge(
+        &format!("plan --statefulset cp-kafka --method offline --image {FAILING_IMAGE} --output plan"),
+        0,
+    );
     host.kraft_bridge("rehearse plan", 0);
 
     assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
     // If its replacement started a broker, the checks of the next run would fail.
     host.run("kubectl delete pod cp-kafka-0");
+    // The controllers and broker 0 are handed over before broker 1 fails.
+    abandon_hand_over(
+        &host,
+        &["warning[scale-needs-settings]", ENTRYPOINT_FAILED],
+        WORKING_IMAGE,
+    );
+    host.kraft_bridge(&format!("{APPLY} --yes --limit 1"), 1);
+    host.run("kubectl delete pod cp-kafka-1");
     host.kraft_bridge(&format!("{APPLY} --yes"), 0);
     host.kraft_bridge("verify plan", 0);
     traffic.wait_for_progress();

@@ -19,6 +19,9 @@ const ROLLBACK: &str = "rollback plan --apply --timeout 8m";
 const OVERWRITTEN: &str = "was overwritten";
 const WAIT_IN_SYNC: &str = "status plan --wait in-sync --timeout 8m";
 const PAUSED: &str = "paused at the last point of rollback";
+const WORKING_IMAGE: &str = "kraft-bridge-test/apache:1";
+const FAILING_IMAGE: &str = "kraft-bridge-test/failing:1";
+const ENTRYPOINT_FAILED: &str = "The entrypoint has failed";
 
 #[track_caller]
 fn assert_contains(output: &str, expected: &str) {
@@ -82,6 +85,17 @@ fn assert_missing_image_is_rejected(host: &Host, target: &str) {
         assert_contains(&output, "error[image-unusable]");
         assert_contains(&output, image);
     }
+}
+
+/// Asserts that the hand-over fails with this `output`, and completes the migration without it, as version 0.2.0 did.
+/// Then selects the `next_image`.
+fn abandon_hand_over(host: &Host, output: &[&str], next_image: &str) {
+    let actual = host.kraft_bridge(&format!("{APPLY} --yes"), 1);
+    for expected in output {
+        assert_contains(&actual, expected);
+    }
+    host.kraft_bridge(&format!("{APPLY} --yes --accept hand-over-unavailable"), 0);
+    host.kraft_bridge(&format!("plan --refresh plan --image {next_image}"), 0);
 }
 
 /// Asserts that `apply` fails with the log of a container that exits, long before its timeout.
