@@ -99,7 +99,9 @@ impl<'a> Changes<'a> {
     /// Sets the files of a subdirectory aside and removes it, if it exists.
     fn remove_directory(&mut self, name: &str) -> Result<Option<Finding>, FileError> {
         let path = self.directory.path.join(name);
-        let Some(metadata) = if_exists(path.symlink_metadata()).map_err(FileError::at(&path, "stat"))? else {
+        let metadata = if_exists(path.symlink_metadata()).map_err(FileError::at(&path, "stat"))?;
+        // A regular file is the marker of an earlier revert.
+        let Some(metadata) = metadata.filter(|it| !it.is_file()) else {
             return Ok(None);
         };
         let blocker = |problem| Ok(Some(Code::RevertDirectoryNotMovable.at_file(&path, problem)));

@@ -12,6 +12,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
 use kraft_bridge_files::user::act_as_owner;
 use kraft_bridge_log_dir::old_formats::{self, LOG_CLEANUP_POLICY};
+use kraft_bridge_log_dir::revert::marker;
 use kraft_bridge_log_dir::{
     BrokerOffsets, Disk, ExpectedState, LogDir, PreparePlan, SegmentSamples, UndoPlan, lock, log_dir_paths,
     ownership, probe_locks, require_zookeeper_mode,
@@ -223,6 +224,7 @@ pub fn undo_prepare(config: &Path) -> anyhow::Result<UndoOutput> {
     let undo = UndoPlan::new(node, &directories)?;
     undo.apply(&mut Disk)
         .context("the undo is incomplete; run --undo again to finish")?;
+    marker::write(&config.metadata_log_dir, &mut Disk)?;
     Ok(UndoOutput {
         node_id: node.id,
         undone: undo,

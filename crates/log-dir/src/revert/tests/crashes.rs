@@ -116,6 +116,7 @@ fn undo_changes_nothing_if_one_original_is_missing_or_replaced() {
     let original = "a/.kraft-bridge-aside.revert.__consumer_offsets-0.00000000000000000001.log";
     fs::remove_file(removed.path(original)).unwrap();
     let replaced = reverted("2.7");
+    marker::remove(&replaced.path("meta"), &mut Disk).unwrap();
     replaced.write(METADATA_SEGMENT, "");
 
     for (broker, cause) in [(removed, "was removed"), (replaced, "move it elsewhere")] {

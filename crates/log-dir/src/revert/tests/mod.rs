@@ -427,6 +427,7 @@ fn printed_command_removes_exactly_the_counted_backups() {
 fn second_revert_keeps_the_backups_of_the_first() {
     // An online migration leaves `meta.properties` at version 0.
     let broker = reverted("3.9");
+    marker::remove(&broker.path("meta"), &mut Disk).unwrap();
     broker.write(METADATA_SEGMENT, metadata_batch(1));
 
     broker.apply(&mut Disk).unwrap();
