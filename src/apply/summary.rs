@@ -311,8 +311,8 @@ impl<'a> Summary<'a> {
         let diagnostic = diagnostic.lines("not ready", Some(down).filter(|down| !down.is_empty()));
         let diagnostic = diagnostic.line("continue", format!("{first}{}", self.command()));
         let alternative = "if a node cannot run on its new definition, correct the service or the StatefulSet, or add \
-            `--accept hand-over-unavailable` to start it as before";
-        let is_in_hand_over = self.position.has_confirmed_hand_over && !self.position.down.is_empty();
+            `--accept hand-over-unavailable` to start all nodes as before";
+        let is_in_hand_over = self.position.is_in_hand_over() && !self.position.down.is_empty();
         let diagnostic = diagnostic.lines("hand-over", is_in_hand_over.then_some(alternative));
         let (rollback, revert) = (self.rollback_command(), self.revert_command(""));
         let (label, text) = match (self.goal, self.position.goal) {

@@ -48,7 +48,7 @@ impl Situation<'_> {
         let restarted = procedure.step().and_then(Step::starts);
         let is_in_step = restarted.is_some_and(|(group, _)| group.ids(self.manifest).contains(&node));
         let needs_restart = match self.observation.states.get(&node) {
-            // If the operator abandons it, the pods of a set must again share one template.
+            // The operator may have abandoned it.
             Some(NodeState::HandedOver) => !self.manifest.hands_over(),
             // A pod that is evicted while another is stopped returns with the earlier definition.
             Some(NodeState::Running) => self.manifest.hands_over(),

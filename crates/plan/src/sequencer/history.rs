@@ -35,7 +35,7 @@ pub(super) struct History {
     /// The last action that changes something, unless it reported success.
     pub(super) in_doubt: Option<Action>,
     /// The migration or its rollback. A revert leaves it and `attempt` unchanged.
-    migration: Procedure,
+    pub(super) migration: Procedure,
     /// The migration and [`Attempt::is_start_in_doubt`], for as long as its rollback has changed nothing.
     suspended: Option<(Procedure, bool)>,
     /// The steps that precede the next one of the procedure, in this run.

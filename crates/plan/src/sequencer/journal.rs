@@ -205,6 +205,13 @@ pub struct Position {
     pub revert: Option<RevertState>,
 }
 
+impl Position {
+    /// Returns true if the hand-over is confirmed, and has steps left.
+    pub fn is_in_hand_over(&self) -> bool {
+        self.has_confirmed_hand_over && self.goal == Goal::Migrate && self.next.is_some()
+    }
+}
+
 /// Returns how far a plan has been applied.
 ///
 /// # Errors
@@ -239,7 +246,7 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
             && !history.attempt.is_past_rollback,
         is_start_in_doubt: history.is_start_in_doubt(),
         is_at_hand_over: history.procedure().is_at_hand_over(),
-        has_confirmed_hand_over: history.procedure().has_confirmed_hand_over(),
+        has_confirmed_hand_over: history.migration.has_confirmed_hand_over(),
         handed_over: history.handed_over.iter().copied().collect(),
         unchecked: down.iter().copied().filter(is_unchecked).collect(),
         down,

@@ -85,7 +85,11 @@ impl Situation<'_> {
         let is_exposed = match (self.history.goal(), self.history.step()?, action) {
             (Goal::Revert(_), Step::StopBrokers, _) => return Some(RestartPoint::RevertStop),
             (_, _, Action::Cluster(Operation::Finalize)) => !self.manifest.upgrades_in_dual_write,
-            (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(_)) => true,
+            // If the only voter has failed in the hand-over, the check cannot pass until it is back.
+            (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(stopped)) => {
+                !self.history.procedure().has_confirmed_hand_over()
+                    || stopped.iter().any(|&id| self.is_listening(id))
+            }
             (Goal::RollBack, Step::RestartBrokers(_), Action::Stop(stopped)) => {
                 stopped.iter().any(|&id| self.is_listening(id))
                     && self.upgraded_brokers().iter().any(|id| !stopped.contains(id))

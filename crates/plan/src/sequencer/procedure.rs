@@ -70,14 +70,23 @@ impl Procedure {
             (None, Some(start)) if self.step().is_none() => start,
             (_, None) if self.is_at_hand_over() => steps.len(),
             (Some(start), None) if start < self.resume_at && self.step().is_some() => {
-                // The remaining restarts end on the direct start, so they must not count as a hand-over.
-                self.steps.remove(start);
-                (self.next, self.resume_at) = (self.next - 1, self.resume_at - 1);
-                return;
+                return self.abandon_hand_over(start);
             }
             _ => return,
         };
         self.steps = steps.to_vec();
+        self.enter();
+    }
+
+    /// Repeats the restarts of the hand-over at `start`, which now return the nodes to the direct start.
+    fn abandon_hand_over(&mut self, start: usize) {
+        // A broker that has failed must not wait for the controllers.
+        if matches!(self.step(), Some(Step::RestartBrokers(_))) {
+            self.steps.swap(start + 2, self.next);
+        }
+        // Without its check, it does not count as a hand-over.
+        self.steps.remove(start);
+        self.next = start + 1;
         self.enter();
     }
 

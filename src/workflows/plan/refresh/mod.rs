@@ -64,11 +64,17 @@ pub(crate) fn refresh_plan(
     let journal = Journal::open(&unlocked)?;
     commit::complete(&unlocked)?;
     let mut plan = Plan::load(directory)?;
+    let position = position(&plan.manifest, journal.entries())?;
+    ensure!(
+        request.images.is_empty() || !position.is_in_hand_over() || position.is_at_hand_over,
+        "the image cannot change during the hand-over; first complete `kraft-bridge apply PLAN`, if necessary with \
+         `--accept hand-over-unavailable`"
+    );
     let mut log_dir = request.controller_log_dir.clone();
     let has_new_containers = containers::refresh(&plan, &request.images, &mut log_dir)?;
     let mut hosts = HostRefresh::begin(&plan, &request.hosts)?;
     let _gateway = attach(&mut plan)?;
-    let (old, position) = (Draft::load(&plan)?, position(&plan.manifest, journal.entries())?);
+    let old = Draft::load(&plan)?;
     let mut changes = Changes {
         files: given_files(&plan, request)?,
         accepted: [&plan.manifest.accepted[..], &request.accepted].concat(),

@@ -97,6 +97,7 @@ fn ordered_set_migrates_offline_and_reverts() {
     host.kraft_bridge("verify plan", 0);
     traffic.wait_for_progress();
     assert_no_roll(&host, "kubectl apply -f plan/manifests");
+    assert!(!host.read_public(MANIFESTS).contains(FAILING_IMAGE));
 
     recreate_from_manifests(&host, "cp-kafka");
     traffic.wait_for_progress();
