@@ -28,10 +28,8 @@ const GITIGNORE: &[u8] = b"*\n!*/\n!.gitignore\n!*.env.example\n";
 
 /// Gives a node its ordinary definition, and writes its secrets.
 pub(super) fn apply(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, node: NodeId) -> anyhow::Result<()> {
-    let project = files.project;
-
     let (_, private, _) = ordinary::edit(cluster, files, node, cluster.entrypoint()?)?;
-    write_private(&project.directory, &private)
+    write_private(&files.project.directory, &private)
 }
 
 /// Tries the services of `nodes`, and returns the diff of the Compose files since before the migration.
@@ -96,10 +94,38 @@ fn try_service(
     definition: &Definition,
     service: &Value,
 ) -> anyhow::Result<()> {
-    let (image, log_dirs) = (
-        project.engine.image(&definition.image)?,
-        cluster.log_dirs(definition.node),
+    let image = project.engine.image(&definition.image)?;
+    let options = trial_options(project, cluster, definition, service)?;
+    let trial = create(project, &definition.image, &options, &Attachment::default(), &[])?;
+
+    let names = entries(&service["environment"])
+        .map(|(name, _)| shell_quoted(name))
+        .join(" ");
+    let values = environment::resolved(service)
+        .into_iter()
+        .map(|(name, value)| format!("{name}={value}"));
+    let setup = format!(
+        "unset {names}; export {} TMPDIR=/trial",
+        command_line(&values.collect_vec())
     );
+    let start = ["Entrypoint", "Cmd"]
+        .into_iter()
+        .flat_map(|key| strings(&image["Config"][key]));
+    definition.try_start(
+        &trial.exec,
+        &setup,
+        &command_line(&start.map(str::to_owned).collect_vec()),
+    )
+}
+
+/// Returns the options of `docker create` for [`try_service`].
+fn trial_options(
+    project: &Project,
+    cluster: &Cluster<'_>,
+    definition: &Definition,
+    service: &Value,
+) -> anyhow::Result<Vec<String>> {
+    let log_dirs = cluster.log_dirs(definition.node);
     let container = project.broker_container(cluster, service_name(cluster, definition.node)?)?;
     let mut mounts = project.engine.used_mounts(&container);
     mounts.retain(|it| {
@@ -138,26 +164,7 @@ fn try_service(
             definition.user.uid
         )
     }));
-    let trial = create(project, &definition.image, &options, &Attachment::default(), &[])?;
-
-    let names = entries(&service["environment"])
-        .map(|(name, _)| shell_quoted(name))
-        .join(" ");
-    let values = environment::resolved(service)
-        .into_iter()
-        .map(|(name, value)| format!("{name}={value}"));
-    let setup = format!(
-        "unset {names}; export {} TMPDIR=/trial",
-        command_line(&values.collect_vec())
-    );
-    let start = ["Entrypoint", "Cmd"]
-        .into_iter()
-        .flat_map(|key| strings(&image["Config"][key]));
-    definition.try_start(
-        &trial.exec,
-        &setup,
-        &command_line(&start.map(str::to_owned).collect_vec()),
-    )
+    Ok(options)
 }
 
 /// Writes files below a directory that only its owner can enter. Any uid in a container can read a mounted one.

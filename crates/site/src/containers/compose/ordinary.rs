@@ -7,7 +7,7 @@ use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
-use super::definition::{self, copy_keys, escape, holds_data, retain, target};
+use super::definition::{self, copy_keys, escape, holds_data, retain, source, target};
 use super::engine::is_anonymous_volume;
 use super::environment::{self, OwnVariables};
 use super::files::ComposeFiles;
@@ -17,6 +17,7 @@ use crate::containers::hand_over::{ADVERTISED, DATA_VOLUME, Definition, Entrypoi
 use crate::containers::images::repository;
 use crate::containers::json::{items, push, remove, text};
 use crate::containers::transfer::Files;
+use crate::containers::variables::Variables;
 
 /// The directory, beside the Compose file, with the passwords and files that the owner's own files do not provide.
 pub(super) const SECRETS_DIRECTORY: &str = "kafka-private";
@@ -87,8 +88,23 @@ pub(super) fn edit(
     files
         .defining(service)
         .for_each(|it| fit_volumes(it, service, &cluster.log_dirs(node), &definition));
+    let private = add_private(files, service, &definition, &secrets);
+    let copied = secrets
+        .into_keys()
+        .chain(definition.files.keys().map(|it| it.display().to_string()));
+    let finding = copies(&format!("service {service}"), copied);
+    Ok((definition, private, finding))
+}
+
+/// Makes a service read its `secrets` and the definition's files from the private directory. Returns those files.
+fn add_private(
+    files: &mut ComposeFiles<'_>,
+    service: &str,
+    definition: &Definition,
+    secrets: &Variables,
+) -> Files {
     let (directory, mut private) = (
-        Path::new(".").join(SECRETS_DIRECTORY).join(&project.name),
+        Path::new(".").join(SECRETS_DIRECTORY).join(&files.project.name),
         Files::new(),
     );
     if !secrets.is_empty() {
@@ -98,18 +114,14 @@ pub(super) fn edit(
             .for_each(|part| append(&mut part["env_file"], json!(path)));
         private.insert(
             path.with_extension("env.example"),
-            environment::example(&secrets).into_bytes(),
+            environment::example(secrets).into_bytes(),
         );
-        private.insert(path, environment::file(&secrets).into_bytes());
+        private.insert(path, environment::file(secrets).into_bytes());
     }
     if let Some(part) = files.parts_mut(service).next() {
-        private.extend(add_mounts(part, &definition, &directory.join(service)));
+        private.extend(add_mounts(part, definition, &directory.join(service)));
     }
-    let copied = secrets
-        .into_keys()
-        .chain(definition.files.keys().map(|it| it.display().to_string()));
-    let finding = copies(&format!("service {service}"), copied);
-    Ok((definition, private, finding))
+    private
 }
 
 /// Removes what [`edit`] has added, and a direct start does not replace.
@@ -121,13 +133,6 @@ pub(super) fn remove_mounts(service: &mut Value) {
     retain(service, "tmpfs", |it| {
         !(text(it).contains("/kafka") && text(it).ends_with(":mode=1777"))
     });
-}
-
-fn source(mount: &Value) -> &str {
-    mount["source"]
-        .as_str()
-        .or(text(mount).split(':').next())
-        .unwrap_or_default()
 }
 
 /// Replaces the direct start with what remains valid of the owner's definition.

@@ -115,21 +115,25 @@ pub(super) fn new_name(variable: &str) -> String {
     }
 }
 
+pub(super) fn mentions_secret(text: &str) -> bool {
+    let text = text.to_lowercase();
+    SECRET_WORDS.iter().any(|word| text.contains(word))
+}
+
 /// Returns true if a variable may hold a credential, so that it must be neither committed nor printed.
 pub(super) fn is_secret(name: &str, value: &str) -> bool {
-    let is_named = |name: &str| SECRET_WORDS.iter().any(|word| name.to_lowercase().contains(word));
     let is_plain = value.parse::<bool>().is_ok()
         || value.parse::<i64>().is_ok()
         || (value.starts_with('/') && name.ends_with("_DIR"));
     match environment::key(&new_name(name)) {
         _ if value.is_empty() || definition::names_file(name) => false,
         Some(key) => {
-            is_secret_config(&key, value) || !(is_shown(&key, value) || (is_plain && !is_named(name)))
+            is_secret_config(&key, value) || !(is_shown(&key, value) || (is_plain && !mentions_secret(name)))
         }
         None => {
             let mut options = value.split_whitespace().filter_map(|it| it.split_once('='));
-            is_named(name)
-                || options.any(|it| is_named(it.0))
+            mentions_secret(name)
+                || options.any(|it| mentions_secret(it.0))
                 || (value.contains("://") && value.contains('@'))
         }
     }

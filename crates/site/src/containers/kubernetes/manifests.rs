@@ -16,7 +16,7 @@ use super::helm::Release;
 use super::object::{manifest, mentions_zookeeper, name, pick, pod_spec, readable, reference, selects};
 use super::pods::POD_LABEL;
 use super::template::FILES_VOLUME;
-use crate::containers::hand_over::is_secret;
+use crate::containers::hand_over::{is_secret, mentions_secret};
 use crate::containers::json::{entries, items, text};
 use crate::containers::{Cluster, yaml};
 
@@ -198,13 +198,7 @@ pub(super) fn may_contain_secret(set: &Value) -> bool {
         is_secret(name, value) && !value.contains("$(") && !value.trim_end().ends_with(" required;")
     }) || foreign_containers(set).any(|container| {
         let literals = items(&container["env"]).filter(|variable| variable["value"].is_string());
-        let content = literals
-            .chain(fields.map(|field| &container[field]))
-            .join(" ")
-            .to_lowercase();
-        ["pass", "secret", "token", "credential", "jaas", "key"]
-            .iter()
-            .any(|word| content.contains(word))
+        mentions_secret(&literals.chain(fields.map(|field| &container[field])).join(" "))
     })
 }
 

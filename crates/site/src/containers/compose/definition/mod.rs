@@ -256,18 +256,29 @@ pub(super) fn holds_data(mount_point: &Path, log_dirs: &[PathBuf]) -> bool {
         .any(|directory| directory.starts_with(mount_point))
 }
 
+/// Returns the volume or the host's path in an entry of a service's `volumes`.
+pub(super) fn source(entry: &Value) -> &str {
+    entry["source"]
+        .as_str()
+        .or(fields(entry).next())
+        .unwrap_or_default()
+}
+
 /// Returns the mount point in an entry of a service's `volumes`.
 pub(super) fn target(entry: &Value) -> &str {
-    let Some(text) = entry.as_str() else {
-        return entry["target"].as_str().unwrap_or_default();
-    };
-    // The colon in ${NAME:-default} separates nothing.
+    entry["target"]
+        .as_str()
+        .or(fields(entry).nth(1))
+        .unwrap_or(text(entry))
+}
+
+/// Splits the short syntax of a mount. The colon in `${NAME:-default}` separates nothing.
+fn fields(entry: &Value) -> impl Iterator<Item = &str> {
     let mut depth = 0;
-    let mut fields = text.split(|c| {
+    text(entry).split(move |c| {
         depth += i64::from(c == '{') - i64::from(c == '}');
         c == ':' && depth == 0
-    });
-    fields.nth(1).unwrap_or(text)
+    })
 }
 
 /// Gives `keys` the values that they have in `source`, and removes those that it lacks.
