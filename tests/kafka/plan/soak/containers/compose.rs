@@ -240,7 +240,7 @@ fn assert_kraft_mode_is_rejected(host: &Host) {
     host.run("docker compose stop --timeout 120 kafka");
     let output = host.shell("! timeout 2m docker compose -f kraft.yaml run --rm -T --no-deps kafka 2>&1");
     assert_contains(&output, "__cluster_metadata-0");
-    assert_contains(&output, "Exiting Kafka due to fatal exception");
+    assert_contains(&output, "FileAlreadyExistsException");
 }
 
 /// Rolls back while nodes are held whose stop the journal does not show, so that their settings are unknown.
