@@ -193,10 +193,16 @@ impl<'a> Summary<'a> {
             Some(Code::ZookeeperInUse) => "other applications still use ZooKeeper; see the warning above",
             _ => "Kafka no longer uses ZooKeeper; whether other applications do was not checked",
         };
+        let is_down_twice = self.plan.manifest.hands_over() && self.plan.manifest.brokers().count() == 1;
+        let rest = if is_down_twice {
+            ", plus the restart for the hand-over"
+        } else {
+            ""
+        };
         let mut diagnostic = Diagnostic::ok(format!(
             "the cluster runs Kafka {release} in KRaft mode, on {controllers} controllers"
         ))
-        .lines("downtime", downtime_ms.map(exact_span));
+        .lines("downtime", downtime_ms.map(|it| exact_span(it) + rest));
         if let Ok(report) = &self.report {
             diagnostic = report.with_checks(diagnostic);
         }
