@@ -10,12 +10,12 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 use serde_json::Value;
 
-use super::definition::{holds_data, is_private, target, volume_names};
-use super::engine::{Mount, is_anonymous_volume};
+use super::definition::{holds_data, is_private, target};
+use super::engine::Mount;
 use super::files::ComposeFiles;
 use super::idle::{Attachment, create};
 use super::ordinary::{self, SECRETS_DIRECTORY};
-use super::{Project, environment, service_name, zookeeper};
+use super::{Project, environment, service_name, volumes, zookeeper};
 use crate::containers::Cluster;
 use crate::containers::hand_over::{DATA_VOLUME, Definition, diff};
 use crate::containers::json::{entries, items, strings, text};
@@ -26,9 +26,11 @@ use crate::process::{concurrently, require_all};
 
 const GITIGNORE: &[u8] = b"*\n!*/\n!.gitignore\n!*.env.example\n";
 
-/// Gives a node its ordinary definition, and writes its secrets.
+/// Gives a node its ordinary definition and volumes, and writes its secrets.
 pub(super) fn apply(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, node: NodeId) -> anyhow::Result<()> {
-    let (_, private, _) = ordinary::edit(cluster, files, node, cluster.entrypoint()?)?;
+    let entrypoint = cluster.entrypoint()?;
+    volumes::copy(cluster, files, node)?;
+    let (_, private, _) = ordinary::edit(cluster, files, node, entrypoint)?;
     write_private(&files.project.directory, &private)
 }
 
@@ -48,7 +50,7 @@ pub(super) fn try_all(
             let (definition, private, finding) = ordinary::edit(cluster, &mut files, node, entrypoint)?;
             write_private(scratch.path(), &private)?;
             definitions.push(definition);
-            findings.extend(finding);
+            findings.extend(finding.into_iter().chain(volumes::check(project, cluster, node)?));
         }
     }
     files.remove_services(&zookeeper::ensemble(cluster, &files)?);
@@ -207,22 +209,4 @@ pub(super) fn copy_originals(from: &Path, to: &Path, originals: &Path) -> anyhow
         }
     }
     Ok(())
-}
-
-/// Returns what the owner must know before the project is committed or copied.
-pub(super) fn advice(cluster: &Cluster<'_>, files: &ComposeFiles<'_>, uses_zookeeper: bool) -> Vec<String> {
-    let mut lines = Vec::new();
-    if files.texts.iter().any(|it| it.contains(SECRETS_DIRECTORY)) {
-        lines.push(format!(
-            "back up {SECRETS_DIRECTORY}: the nodes need its secrets, and Git tracks only its examples"
-        ));
-    }
-    if !uses_zookeeper
-        && cluster.plan.manifest.hands_over()
-        && volume_names(&files.documents).any(is_anonymous_volume)
-    {
-        lines.push("in another copy of the project on this engine, remove the volumes' `name` first: it would use this data, \
-             and `down --volumes` there could delete it".to_owned());
-    }
-    lines
 }

@@ -19,6 +19,7 @@ mod secrets;
 mod services;
 mod temporary;
 mod text;
+mod volumes;
 mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -304,9 +305,12 @@ impl Platform for Project {
         if !deliverables.settings.is_empty() {
             deliverables.secret.push(self.directory.join(PRIVATE_DIRECTORY));
         }
-        deliverables
-            .next
-            .extend(hand_over::advice(cluster, &files, uses_zookeeper));
+        let secrets = ordinary::SECRETS_DIRECTORY;
+        if files.texts.iter().any(|it| it.contains(secrets)) {
+            deliverables.next.push(format!(
+                "back up {secrets}: the nodes need its secrets, and Git tracks only its examples"
+            ));
+        }
         if !uses_zookeeper && deliverables.settings.is_empty() {
             hand_over::copy_originals(
                 &self.private_directory()?,

@@ -189,15 +189,24 @@ fn fit_volumes(document: &mut Value, service: &str, log_dirs: &[PathBuf], defini
         let Some(volume) = document.get_mut("volumes").and_then(|it| it.get_mut(source)) else {
             continue;
         };
+        let has_data = holds_data(target(mount).as_ref(), log_dirs);
         if volume.get("name").is_some_and(|it| is_anonymous_volume(text(it))) {
-            remove(volume, &["external"]);
+            // The data was copied to the volume with the default name.
+            remove(
+                volume,
+                if has_data {
+                    &["external", "name"]
+                } else {
+                    &["external"]
+                },
+            );
         }
         // A new volume belongs to root, unless the image has a directory at one of its mount points.
         let mounts = &mut document["services"][service]["volumes"];
         let is_free = items(mounts)
             .map(target)
             .all(|it| !Path::new(DATA_VOLUME).starts_with(it) && !it.starts_with(DATA_VOLUME));
-        if definition.user.uid != 0 && is_free && holds_data(target(mount).as_ref(), log_dirs) {
+        if definition.user.uid != 0 && is_free && has_data {
             push(mounts, json!(format!("{source}:{DATA_VOLUME}")));
         }
     }

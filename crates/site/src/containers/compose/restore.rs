@@ -6,12 +6,12 @@ use kraft_bridge_plan::quoted;
 use serde_json::Value;
 
 use super::Project;
-use super::definition::{hold, is_handed_over, is_managed, volume_names};
+use super::definition::{hold, is_handed_over, is_managed, source, volume_names};
 use super::engine::is_anonymous_volume;
 use super::files::WriteOrder;
 use super::services::pin;
 use crate::containers::Cluster;
-use crate::containers::json::entries;
+use crate::containers::json::{entries, items};
 
 /// Returns the services that kraft-bridge has defined in the `last` written documents, but not in the `current` ones.
 /// The owner may change an ordinary service in any way, unless that returns a broker to ZooKeeper.
@@ -38,7 +38,16 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
     let (mut files, last) = (project.read()?, project.last_written()?);
     let services = overwritten(&files.documents, &last);
     pin(cluster, &mut files)?;
-    if let Some(volume) = detached_volume(&files.documents, &last) {
+    let mut containers = project.containers_of(&services)?;
+    containers.retain(|it| it.is_managed() || it.is_handed_over());
+    let (intact, others): (Vec<_>, Vec<_>) = services
+        .into_iter()
+        .partition(|service| containers.iter().any(|it| it.service() == *service));
+    // The name of a removed controller does not resolve, so the sequencer could not observe that it is down.
+    let (replaced, removed): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| files.defines(it));
+    if let Some(volume) =
+        detached_volume(&files.documents, &last).or(detached_copy(&files.documents, &last, &replaced))
+    {
         let copies = project.last_written_paths().into_iter().zip(&project.files);
         let mut commands = copies.map(|(copy, file)| format!("cp {} {}", quoted(&copy), quoted(file)));
         bail!(
@@ -48,13 +57,6 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
             project.advice("up -d")
         );
     }
-    let mut containers = project.containers_of(&services)?;
-    containers.retain(|it| it.is_managed() || it.is_handed_over());
-    let (intact, others): (Vec<_>, Vec<_>) = services
-        .into_iter()
-        .partition(|service| containers.iter().any(|it| it.service() == *service));
-    // The name of a removed controller does not resolve, so the sequencer could not observe that it is down.
-    let (replaced, removed): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| files.defines(it));
     for service in &intact {
         if files.defines(service) && !files.is_managed(service) {
             files.save(service)?;
@@ -73,6 +75,21 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
 /// Returns a volume that was pinned, and that nothing refers to now.
 fn detached_volume<'a>(current: &[Value], last: &'a [Value]) -> Option<&'a str> {
     volume_names(last).find(|name| is_anonymous_volume(name) && !volume_names(current).contains(name))
+}
+
+/// Returns the key of a volume that a `replaced` service had after the hand-over, and that the files have lost.
+fn detached_copy<'a>(current: &[Value], last: &'a [Value], replaced: &[&str]) -> Option<&'a str> {
+    let declares =
+        |documents: &[Value], key: &str| documents.iter().any(|it| it["volumes"].get(key).is_some());
+    let services = last
+        .iter()
+        .flat_map(|it| replaced.iter().map(move |name| &it["services"][name]));
+    let mounts = services
+        .filter(|it| is_handed_over(it))
+        .flat_map(|it| items(&it["volumes"]));
+    mounts
+        .map(source)
+        .find(|key| declares(last, key) && !declares(current, key))
 }
 
 /// Copies the `whole` services from the `last` document, and only the host names of the `replaced` ones.
@@ -116,6 +133,17 @@ mod tests {
         let expected =
             json!({"a": {"volumes": mounts}, "b": {"hostname": "pinned"}, "other": {"image": "2"}});
         assert_eq!(current[0]["services"], expected);
+    }
+
+    #[test]
+    fn copied_volume_of_a_replaced_broker_must_still_be_declared() {
+        let service =
+            json!({"environment": {"KAFKA_PROCESS_ROLES": "broker"}, "volumes": ["./a:/a", "copy:/data"]});
+        let last = [json!({"services": {"a": service}, "volumes": {"copy": {}}})];
+
+        assert_eq!(detached_copy(&last, &last, &["a"]), None);
+        assert_eq!(detached_copy(&[json!({})], &last, &[]), None);
+        assert_eq!(detached_copy(&[json!({})], &last, &["a"]), Some("copy"));
     }
 
     #[test]

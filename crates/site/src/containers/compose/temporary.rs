@@ -212,7 +212,7 @@ fn bundle_option(project: &Project) -> String {
 
 /// Creates a volume as Compose would for `key`, unless it exists. Once in a process, calls `prepare` with the options
 /// of a container that can write to it.
-fn prepare_volume(
+pub(super) fn prepare_volume(
     project: &Project,
     key: &str,
     destination: &str,

@@ -261,11 +261,10 @@ fn assert_result_survives_down(host: &Host) {
 /// Stops the project, and starts a clone on empty volumes. It gets only what Git tracks, and the files with `secrets`.
 fn assert_clone_starts(host: &Host, secrets: &str, brokers: &str) {
     host.run("docker compose down --remove-orphans");
-    // The pinned volume would not exist on another engine.
     let output = host.shell(&format!(
         "git init -q && git add -A && git checkout-index -a --prefix=../clone/ && test -z \"$(git ls-files '*/*.env')\"
         for path in {secrets}; do cp -a $path ../clone; done
-        cd ../clone && sed -i -E '/ name: .{{64}}/d' compose.yaml
+        cd ../clone
         export COMPOSE_PROJECT_NAME=clone-$$
         trap 'docker compose logs >../logs/clone.log; docker compose down --volumes --timeout 1' EXIT
         {UP} --wait $(docker compose config --services | grep -v watchdog)

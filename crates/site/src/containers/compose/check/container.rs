@@ -27,8 +27,11 @@ pub(super) fn differences(container: &Container, resolved: &Value) -> Vec<Findin
                 // Configs and secrets are read-only mounts that `volumes` does not list.
                 None => mount.is_anonymous() || mount.kind == "tmpfs" || !mount.is_writable,
             };
-        // After an interrupted step, the files already have the next private directory.
-        if !is_equal && !definition::is_private(&mount.source) {
+        // After an interrupted step, the files already have the next private directory, or the copy of a volume.
+        let is_copied = mount.is_anonymous()
+            && container.is_held()
+            && definition::is_handed_over(&resolved["services"][container.service()]);
+        if !is_equal && !is_copied && !definition::is_private(&mount.source) {
             problems.push(format!(
                 "only the container mounts {} at {}",
                 mount.origin(),
