@@ -5,6 +5,7 @@ use std::path::PathBuf;
 pub(super) use kraft_bridge_observe::journal::{read_json, write_json};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::NodeId;
 pub(super) use kraft_bridge_site::files::{logs, read, recreate, remove, tasks};
 use sha2::{Digest, Sha256};
 
@@ -26,6 +27,11 @@ pub(super) fn revert_data(plan: &Plan) -> PathBuf {
 /// Returns the file with the activity of the clients. Version 0.2.0 wrote `activity.json`, in another format.
 pub(super) fn activity(plan: &Plan) -> PathBuf {
     plan.state().join("client-activity.json")
+}
+
+/// Returns the empty file that exists if a broker had the marker of a revert before this migration.
+pub(super) fn reverted(plan: &Plan, broker: NodeId) -> PathBuf {
+    plan.state().join(format!("reverted-{broker}"))
 }
 
 /// Returns the file with the samples of a broker's segments. Another build may sample differently.

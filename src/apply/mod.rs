@@ -453,6 +453,7 @@ impl<'a> Driver<'a> {
             Action::Stop(nodes) => self.stop(&nodes),
             Action::Start(launches) => self
                 .keep_started_files(&launches)
+                .and_then(|()| self.set_revert_markers(&launches))
                 .and_then(|()| self.expose_clients())
                 .and_then(|()| self.start_watched(&launches)),
             Action::Run(task, nodes) => self.run_task(task, nodes),

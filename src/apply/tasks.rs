@@ -9,9 +9,10 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Finding, count_blockers};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_node::task::{self, BLOCKED, Checked, NodeTask, Prepared, Request, Response};
+use kraft_bridge_observe::journal::open_for_append;
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::sequencer::{Capture, ProcessReports, Task};
-use kraft_bridge_plan::{Method, Node, Plan};
+use kraft_bridge_plan::sequencer::{Capture, Launch, ProcessReports, Task};
+use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::{Outputs, exchange};
 
@@ -34,6 +35,9 @@ impl<'a> Driver<'a> {
                 check_earlier_logs(plan, &checked)?;
                 self.check_addresses(&checked)?;
                 store_samples(plan, &checked)?;
+                for (node, _) in checked.iter().filter(|it| it.1.is_reverted) {
+                    open_for_append(&files::reverted(plan, node.id))?;
+                }
                 self.record_data(
                     checked
                         .into_iter()
@@ -74,9 +78,24 @@ impl<'a> Driver<'a> {
             | Task::ReadCoordinators
             | Task::ReadProducers
             | Task::ListSegments
+            | Task::SetMarker
             | Task::FindProcess
             | Task::ReadSettings => bail!("internal error: {task:?} is not a step"),
         }
+    }
+
+    /// Removes the marker of an earlier revert before a start in migration mode, and restores it in a rollback.
+    pub(super) fn set_revert_markers(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
+        for launch in launches {
+            if matches!(launch.stage, Stage::Original | Stage::Rollback | Stage::Migration)
+                && files::reverted(self.plan, launch.node).exists()
+            {
+                self.send(&[self.node(launch.node)?], |_| {
+                    task::SetMarker(launch.stage != Stage::Migration)
+                })?;
+            }
+        }
+        Ok(())
     }
 
     /// Runs a task, and reports its findings. Unconfirmed findings count only if a new capture leads to them too.

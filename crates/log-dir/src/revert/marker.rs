@@ -1,8 +1,8 @@
 //! The *revert marker*: a regular file in place of the metadata log, which keeps a reverted broker out of KRaft mode.
 //!
 //! The KRaft-mode definitions survive in version control, and an image's entrypoint formats a new quorum with the old
-//! cluster id. A broker that joined it would treat every replica as a stray. ZooKeeper mode ignores the file, and from
-//! Kafka 3.7.1, migration mode deletes it (KAFKA-16463).
+//! cluster id. A broker that joined it would treat every replica as a stray. ZooKeeper mode ignores the file, but
+//! migration mode does not.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +15,8 @@ use crate::apply::FileOps;
 
 const CONTENT: &str = "\
 kraft-bridge has reverted this broker to ZooKeeper mode. This file prevents a start in KRaft mode, which would lose
-the topics. Start the broker with its ZooKeeper-mode configuration. A new migration removes the file.
+the topics. Start the broker with its ZooKeeper-mode configuration. `apply` removes the file in a new migration.
+In an online migration by hand, delete it just before the restart in migration mode.
 ";
 
 /// Returns the marker of a log directory, if it has one.
@@ -36,6 +37,11 @@ pub fn write(log_dir: &Path, files: &mut dyn FileOps) -> Result<(), FileError> {
     Ok(())
 }
 
-pub(crate) fn remove(log_dir: &Path, files: &mut dyn FileOps) -> Result<(), FileError> {
+/// Removes the marker of a log directory, if it has one.
+///
+/// # Errors
+///
+/// [`FileError`] if it cannot be removed.
+pub fn remove(log_dir: &Path, files: &mut dyn FileOps) -> Result<(), FileError> {
     find(log_dir).map_or(Ok(()), |path| files.remove(&[path]))
 }

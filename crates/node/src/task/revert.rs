@@ -10,7 +10,7 @@ use anyhow::{bail, ensure};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::revert::{RevertUndo, marker};
-use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
+use kraft_bridge_log_dir::{BrokerOffsets, Disk, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_observe::report_time;
 use kraft_bridge_plan::check::stores_on_host;
@@ -105,6 +105,16 @@ impl Runner<'_> {
         self.notes.findings = output.findings;
         ensure!(self.notes.findings.is_empty(), BLOCKED);
         Ok(())
+    }
+
+    pub(super) fn set_marker(&self, is_present: bool) -> anyhow::Result<()> {
+        let config = self.load(self.first_kraft_stage())?;
+        if is_present {
+            return Ok(marker::write(&config.metadata_log_dir, &mut Disk)?);
+        }
+        Ok(log_dir_paths(&config)
+            .iter()
+            .try_for_each(|it| marker::remove(it, &mut Disk))?)
     }
 
     pub(super) fn set_aside(&mut self, input: RevertInput) -> anyhow::Result<()> {

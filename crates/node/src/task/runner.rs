@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::ensure;
 use kraft_bridge_config::{KafkaConfig, Properties, View};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::revert::marker;
-use kraft_bridge_log_dir::{Disk, JOURNAL, log_dir_paths};
+use kraft_bridge_log_dir::{JOURNAL, log_dir_paths};
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::check::on_host;
@@ -34,6 +34,8 @@ pub struct Checked {
     pub owned_by_root: Vec<PathBuf>,
     /// True if a dedicated controller's directory is already formatted for it.
     pub is_formatted: bool,
+    /// True if a broker has the marker of a revert.
+    pub is_reverted: bool,
     /// For a controller: the address that its listener binds, or the reason why it cannot listen.
     pub listener: Option<Result<SocketAddr, String>>,
     /// Offline, for a broker: the samples of its segments, which shorten [`Prepare`](super::Prepare).
@@ -69,7 +71,7 @@ impl Runner<'_> {
         self.require_no_blockers(findings)?;
         checked.listener = self.check_addresses()?;
         if self.node.broker.is_some() {
-            self.check_revert_marker(&config)?;
+            checked.is_reverted = log_dir_paths(&config).iter().any(|it| marker::find(it).is_some());
             checked.samples = self.check_before_kraft(Stage::Final, PrepareMode::Preview)?;
             checked.segments = self.list_segments()?;
         } else if directories::is_formatted(&config, &self.plan.manifest.cluster_id)? {
@@ -90,25 +92,6 @@ impl Runner<'_> {
         }
         self.defer_voter_check();
         Ok(checked)
-    }
-
-    /// Returns true if this migration removes a revert's marker from a log directory. Online, Kafka does that.
-    fn removes_marker(&self, is_metadata: bool) -> bool {
-        let manifest = &self.plan.manifest;
-        let release = manifest.broker_program(Stage::Migration).newest_release(manifest);
-        manifest.method == Method::Offline || (is_metadata && release > (3, 7))
-    }
-
-    fn check_revert_marker(&self, config: &KafkaConfig) -> anyhow::Result<()> {
-        let mut paths = log_dir_paths(config);
-        paths.retain(|path| !self.removes_marker(*path == config.metadata_log_dir));
-        if let Some(file) = paths.iter().find_map(|path| marker::find(path)) {
-            bail!(
-                "the file {} is from a revert, and would prevent the broker's start; delete it",
-                file.display()
-            );
-        }
-        Ok(())
     }
 
     /// Drops the finding that the metadata log was not written yet. `CheckPrepared` checks the voter.
@@ -187,14 +170,10 @@ impl Runner<'_> {
             }
             _ => {}
         }
-        if self.node.controller.is_some() {
-            self.clear_controller(&config)?;
+        match self.node.controller {
+            Some(_) => self.clear_controller(&config),
+            None => Ok(()),
         }
-        // An online rollback may still start the broker in migration mode.
-        if self.removes_marker(true) {
-            marker::write(&config.metadata_log_dir, &mut Disk)?;
-        }
-        Ok(())
     }
 
     /// Removes what an earlier `Prepare` or `Format` of this node wrote.

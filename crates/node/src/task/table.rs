@@ -63,6 +63,7 @@ tasks! {
     Join = Join: join(may_format: bool) -> Content;
     CheckKraft = CheckKraft: check_kraft() -> ();
     Undo = Undo: undo() -> ();
+    SetMarker = SetMarker: set_marker(is_present: bool) -> ();
     FindProcess = FindProcess: find_process(start: Option<WatchedStart>) -> Found;
     ReadSettings = ReadSettings: read_settings(last_command_line: Option<CommandLine>) -> ProcessConfig;
     Export = Revert(Export): export(revert: RevertInput) -> String;

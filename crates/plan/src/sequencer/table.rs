@@ -82,6 +82,8 @@ steps! {
     FindProcess = "find-process" => check("Look for the processes of the nodes"),
     /// Any node: read the command line and the configuration file of its process.
     ReadSettings = "read-settings" => Task::FindProcess.row(),
+    /// A broker that was once reverted: write or remove the file that keeps it in ZooKeeper mode.
+    SetMarker = "set-marker" => change("Update the marker of an earlier revert"),
     /// A task of a revert.
     Revert(task: RevertTask) = "revert" => task.row(),
 }
