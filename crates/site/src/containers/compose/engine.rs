@@ -24,7 +24,7 @@ pub(super) struct Engine {
 }
 
 /// The output of `docker container inspect`.
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Container {
     pub(super) id: String,
@@ -38,7 +38,7 @@ pub(super) struct Container {
     pub(super) network_settings: Value,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ContainerState {
     status: String,

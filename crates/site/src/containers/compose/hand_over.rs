@@ -26,11 +26,9 @@ use crate::process::{concurrently, require_all};
 
 const GITIGNORE: &[u8] = b"*\n!*/\n!.gitignore\n!*.env.example\n";
 
-/// Gives a node its ordinary definition and volumes, and writes its secrets.
+/// Gives a node its ordinary definition, and writes its secrets.
 pub(super) fn apply(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, node: NodeId) -> anyhow::Result<()> {
-    let entrypoint = cluster.entrypoint()?;
-    volumes::copy(cluster, files, node)?;
-    let (_, private, _) = ordinary::edit(cluster, files, node, entrypoint)?;
+    let (_, private, _) = ordinary::edit(cluster, files, node, cluster.entrypoint()?)?;
     write_private(&files.project.directory, &private)
 }
 
@@ -44,13 +42,13 @@ pub(super) fn try_all(
     // Unlike `/tmp`, this directory is also visible to an engine that is confined.
     let scratch =
         tempfile::tempdir_in(project.private_directory()?).context("cannot create a temporary directory")?;
-    let mut findings = Vec::new();
+    let mut findings = volumes::check(project, cluster)?;
     for &node in nodes {
         if !files.is_handed_over(service_name(cluster, node)?) {
             let (definition, private, finding) = ordinary::edit(cluster, &mut files, node, entrypoint)?;
             write_private(scratch.path(), &private)?;
             definitions.push(definition);
-            findings.extend(finding.into_iter().chain(volumes::check(project, cluster, node)?));
+            findings.extend(finding);
         }
     }
     files.remove_services(&zookeeper::ensemble(cluster, &files)?);

@@ -8,6 +8,7 @@ use kraft_bridge_protocol::NodeId;
 use super::engine::Container;
 use super::files::WriteOrder;
 use super::services::{manage, pin};
+use super::volumes::OldVolume;
 use super::{Project, controller_services, definition, hand_over, service_names};
 use crate::containers::exec::output;
 use crate::containers::workload::FIND_KAFKA;
@@ -79,15 +80,20 @@ fn shut_down(
 
 pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
     let services = service_names(cluster, workloads.iter().map(|workload| workload.node))?;
-    let mut files = project.read()?;
+    let (mut files, mut copied) = (project.read()?, Vec::new());
     pin(cluster, &mut files)?;
     for (workload, service) in workloads.iter().zip(&services) {
         project.engine.image(&workload.image)?;
         let is_handed_over = files.is_handed_over(service);
         if cluster.starts_ordinarily(workload, is_handed_over) {
-            if is_handed_over {
+            // An interrupted step may have written only one of several files.
+            if is_handed_over && !files.is_managed(service) {
                 files.parts_mut(service).for_each(definition::resume);
             } else {
+                for volume in OldVolume::of(project, cluster, workload.node)? {
+                    volume.copy(&files)?;
+                    copied.push(volume);
+                }
                 // This ends the hold of the health check.
                 manage(cluster, &mut files, workload)?;
                 hand_over::apply(cluster, &mut files, workload.node)?;
@@ -119,6 +125,7 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
         }
     }
     files.write(WriteOrder::BaseFirst)?;
+    copied.iter().try_for_each(OldVolume::mark_outdated)?;
     for container in project
         .containers_of(&services)?
         .iter()

@@ -6,12 +6,12 @@ use kraft_bridge_plan::quoted;
 use serde_json::Value;
 
 use super::Project;
-use super::definition::{hold, is_handed_over, is_managed, source, volume_names};
+use super::definition::{BUNDLE_VOLUME, hold, is_handed_over, is_managed, source, volume_names};
 use super::engine::is_anonymous_volume;
 use super::files::WriteOrder;
 use super::services::pin;
 use crate::containers::Cluster;
-use crate::containers::json::{entries, items};
+use crate::containers::json::{entries, items, text};
 
 /// Returns the services that kraft-bridge has defined in the `last` written documents, but not in the `current` ones.
 /// The owner may change an ordinary service in any way, unless that returns a broker to ZooKeeper.
@@ -77,19 +77,17 @@ fn detached_volume<'a>(current: &[Value], last: &'a [Value]) -> Option<&'a str> 
     volume_names(last).find(|name| is_anonymous_volume(name) && !volume_names(current).contains(name))
 }
 
-/// Returns the key of a volume that a `replaced` service had after the hand-over, and that the files have lost.
+/// Returns the key of a volume that a `replaced` service had, such as the hand-over's copy, and that the files have lost.
 fn detached_copy<'a>(current: &[Value], last: &'a [Value], replaced: &[&str]) -> Option<&'a str> {
     let declares =
         |documents: &[Value], key: &str| documents.iter().any(|it| it["volumes"].get(key).is_some());
     let services = last
         .iter()
         .flat_map(|it| replaced.iter().map(move |name| &it["services"][name]));
-    let mounts = services
-        .filter(|it| is_handed_over(it))
-        .flat_map(|it| items(&it["volumes"]));
+    let mounts = services.flat_map(|it| items(&it["volumes"]));
     mounts
         .map(source)
-        .find(|key| declares(last, key) && !declares(current, key))
+        .find(|key| *key != BUNDLE_VOLUME && declares(last, key) && !declares(current, key))
 }
 
 /// Copies the `whole` services from the `last` document, and only the host names of the `replaced` ones.
@@ -104,7 +102,11 @@ fn restore_services(document: &mut Value, last: &Value, whole: &[&str], replaced
         }
     }
     for (name, volume) in entries(&last["volumes"]) {
-        if document["volumes"].get(name).is_none() {
+        // A pinned name may be that of a volume that the hand-over has copied.
+        if document["volumes"]
+            .get(name)
+            .is_none_or(|it| is_anonymous_volume(text(&it["name"])))
+        {
             document["volumes"][name] = volume.clone();
         }
     }

@@ -17,6 +17,8 @@ use crate::containers::exec::{COMMAND_TIMEOUT, output};
 use crate::containers::json::{entries, text};
 use crate::containers::{CONTROLLER_VOLUME, Cluster, TaskContainer, Workload, bundle};
 
+/// The options of a container that only works on volumes.
+pub(super) const AS_ROOT: [&str; 2] = ["--user=0", "--network=none"];
 /// The volumes that this process has prepared.
 static PREPARED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
@@ -235,7 +237,7 @@ pub(super) fn prepare_volume(
             &label("volume", key),
             &mount.name,
         ])?;
-        prepare(&[&mount.option(), "--user=0", "--network=none"].map(str::to_owned))?;
+        prepare(&[&[mount.option()][..], &AS_ROOT.map(str::to_owned)].concat())?;
         prepared.insert(mount.name.clone());
     }
     Ok(mount)

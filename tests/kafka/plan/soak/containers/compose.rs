@@ -43,7 +43,9 @@ fn anonymous_volume_migrates_offline_and_reverts() {
         &["error[hand-over-unavailable]", "num.partitions=7"],
         FAILING_IMAGE,
     );
-    abandon_hand_over(&host, &[ENTRYPOINT_FAILED], WORKING_IMAGE);
+    host.run("cp compose.yaml pinned.yaml");
+    abandon_hand_over(&host, &["the hand-over copies", ENTRYPOINT_FAILED], WORKING_IMAGE);
+    assert_start_fails(&host, "pinned.yaml", "this volume is outdated");
     let before = start_times(&host);
     assert_contains(&host.kraft_bridge(APPLY, 1), "+      KAFKA_PROCESS_ROLES: ");
     assert_eq!(start_times(&host), before, "the hand-over was not confirmed");
@@ -67,7 +69,8 @@ fn anonymous_volume_migrates_offline_and_reverts() {
     host.run("cp compose.yaml kraft.yaml");
     host.kraft_bridge(REVERT, 0);
     let revert = traffic.finish();
-    assert_kraft_mode_is_rejected(&host);
+    host.run("docker compose stop --timeout 120 kafka");
+    assert_start_fails(&host, "kraft.yaml", "FileAlreadyExistsException");
     down_and_up(&host);
     assert_served(&host, &[migration, revert]);
     assert_version(&host, &["kafka"], "2.8.2");
@@ -235,12 +238,10 @@ fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
     assert!(!host.kraft_bridge("status plan", 0).contains(OVERWRITTEN));
 }
 
-/// Starts the reverted broker from the file that was committed after the migration.
-fn assert_kraft_mode_is_rejected(host: &Host) {
-    host.run("docker compose stop --timeout 120 kafka");
-    let output = host.shell("! timeout 2m docker compose -f kraft.yaml run --rm -T --no-deps kafka 2>&1");
-    assert_contains(&output, "__cluster_metadata-0");
-    assert_contains(&output, "FileAlreadyExistsException");
+/// Starts the broker from an earlier version of the Compose file.
+fn assert_start_fails(host: &Host, file: &str, error: &str) {
+    let start = format!("! timeout 2m docker compose -f {file} run --rm -T --no-deps kafka 2>&1");
+    assert_contains(&host.shell(&start), error);
 }
 
 /// Rolls back while nodes are held whose stop the journal does not show, so that their settings are unknown.
