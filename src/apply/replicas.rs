@@ -122,8 +122,15 @@ impl Driver<'_> {
                 self.update_listing(listing, findings.iter().any(|it| it.code == Code::SegmentLost))?;
             }
         }
-        if is_revert {
-            // Both replace the coordinators' segments.
+        let is_copied = self.position()?.is_in_hand_over()
+            && self
+                .console
+                .findings
+                .seen()
+                .iter()
+                .any(|it| it.code == Code::AnonymousVolume);
+        if is_revert || is_copied {
+            // A revert and its undo replace the coordinators' segments, and the copy of a volume replaces all.
             findings.retain(|it| it.code != Code::ReplicaCopied);
         }
         if goal != Goal::Migrate {

@@ -84,10 +84,10 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
         let problem = format!("the hand-over copies {size} MiB from {name} to a volume of the project");
         findings.push(
             Code::AnonymousVolume
-                .at_key(format!("service {service}"), "copy", problem)
+                .at(format!("service {service}"), problem)
                 .with_advice(
                     "the broker is down during the copy, and the old volume is outdated afterwards",
-                    "after the hand-over, delete the old volume with `docker volume rm`",
+                    format!("once the hand-over is complete, run `docker volume rm {name}`"),
                 ),
         );
     }

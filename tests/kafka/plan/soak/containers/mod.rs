@@ -94,7 +94,8 @@ fn abandon_hand_over(host: &Host, output: &[&str], next_image: &str) {
     for expected in output {
         assert_contains(&actual, expected);
     }
-    host.kraft_bridge(&format!("{APPLY} --yes --accept hand-over-unavailable"), 0);
+    let rest = host.kraft_bridge(&format!("{APPLY} --yes --accept hand-over-unavailable"), 0);
+    assert!(!rest.contains("replica-copied"));
     host.kraft_bridge(&format!("plan --refresh plan --image {next_image}"), 0);
 }
 
