@@ -29,9 +29,9 @@ pub(super) fn activity(plan: &Plan) -> PathBuf {
     plan.state().join("client-activity.json")
 }
 
-/// Returns the empty file that exists if a broker had the marker of a revert before this migration.
-pub(super) fn reverted(plan: &Plan, broker: NodeId) -> PathBuf {
-    plan.state().join(format!("reverted-{broker}"))
+/// Returns the empty file that exists if a broker is known to have no marker of a revert.
+pub(super) fn unmarked(plan: &Plan, broker: NodeId) -> PathBuf {
+    plan.state().join(format!("unmarked-{broker}"))
 }
 
 /// Returns the file with the samples of a broker's segments. Another build may sample differently.

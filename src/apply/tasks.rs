@@ -35,8 +35,8 @@ impl<'a> Driver<'a> {
                 check_earlier_logs(plan, &checked)?;
                 self.check_addresses(&checked)?;
                 store_samples(plan, &checked)?;
-                for (node, _) in checked.iter().filter(|it| it.1.is_reverted) {
-                    open_for_append(&files::reverted(plan, node.id))?;
+                for (node, _) in checked.iter().filter(|it| !it.1.is_reverted) {
+                    open_for_append(&files::unmarked(plan, node.id))?;
                 }
                 self.record_data(
                     checked
@@ -88,7 +88,9 @@ impl<'a> Driver<'a> {
     pub(super) fn set_revert_markers(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
         for launch in launches {
             if matches!(launch.stage, Stage::Original | Stage::Rollback | Stage::Migration)
-                && files::reverted(self.plan, launch.node).exists()
+                && self.node(launch.node)?.broker.is_some()
+                && self.revert.is_none()
+                && !files::unmarked(self.plan, launch.node).exists()
             {
                 self.send(&[self.node(launch.node)?], |_| {
                     task::SetMarker(launch.stage != Stage::Migration)
