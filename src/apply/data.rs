@@ -46,16 +46,15 @@ impl Driver<'_> {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub(super) fn record_data(&mut self, segments: Segments<'_>) -> anyhow::Result<()> {
+    pub(super) fn record_data(&mut self, running: &Listing) -> anyhow::Result<()> {
         let (plan, directory) = (self.plan, files::data(self.plan));
-        let running = listing(segments);
-        let losses = self.remaining_losses(&directory, &running)?;
+        let losses = self.remaining_losses(&directory, running)?;
         if !self.note(losses) {
             return Ok(());
         }
         record::discard_data(plan)?;
         files::recreate(&directory)?;
-        files::write_json(&directory.join(RUNNING), &running)?;
+        files::write_json(&directory.join(RUNNING), running)?;
         self.record_offsets(&directory.join(OFFSETS))
     }
 
@@ -324,7 +323,7 @@ fn known(notice: &Notice) -> Option<Finding> {
     Finding::try_from(notice.clone()).ok()
 }
 
-fn listing<'a>(segments: impl IntoIterator<Item = (&'a Node, Option<BrokerListing>)>) -> Listing {
+pub(super) fn listing<'a>(segments: impl IntoIterator<Item = (&'a Node, Option<BrokerListing>)>) -> Listing {
     let brokers = segments.into_iter().filter_map(|(node, it)| Some((node.id, it?)));
     Listing {
         time: rfc3339(wall()),

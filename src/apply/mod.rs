@@ -10,6 +10,7 @@
 
 mod activity;
 mod addresses;
+mod apache;
 mod clients;
 mod console;
 mod data;
@@ -277,6 +278,7 @@ impl<'a> Driver<'a> {
             self.restore_zookeeper()?;
         }
         self.warn_about_downgrade()?;
+        self.record_adopted_data(sequencer)?;
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
         let mut input = Some(Input::Begin);
@@ -389,6 +391,12 @@ impl<'a> Driver<'a> {
         } else {
             self.console.findings.take_problem()
         };
+        if let Err(error) = &result
+            && error.is::<verification::Diverged>()
+            && blockers.is_none()
+        {
+            return Ok(Input::Diverged(plain_text(error)));
+        }
         let problem = result.err().map(|error| plain_text(&error)).or(blockers);
         Ok(Input::Executed(problem.map_or(Ok(()), Err)))
     }
@@ -422,7 +430,9 @@ impl<'a> Driver<'a> {
             Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
             Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
             Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),
-            Check::Monitoring => {
+            Check::Parity => self.check_topics().and_then(|()| self.verify(false)),
+            Check::Takeover if self.plan.manifest.migrates_with_apache() => self.check_takeover(),
+            Check::Takeover => {
                 clients::check_monitoring(self.plan, &mut self.console.findings);
                 Ok(())
             }

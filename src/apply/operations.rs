@@ -6,7 +6,7 @@ use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{unregister_brokers, upgrade_features};
-use kraft_bridge_diagnostics::{Blocker, Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Blocker, Finding, Severity};
 use kraft_bridge_files::atomic_file::{self, list_names};
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
@@ -58,6 +58,11 @@ impl Driver<'_> {
             }
             Operation::Finalize => finalize(plan),
             Operation::Rollback => roll_back(plan),
+            Operation::VerifyCopy => self.verify_copy(),
+            Operation::CheckTopics => self.check_topics(),
+            Operation::CheckRelease => self.check_release(),
+            Operation::Release => self.release(),
+            Operation::CheckController => self.check_controller(),
             Operation::UpgradeFeatures => upgrade(plan),
             Operation::Unregister => {
                 let quorum = Quorum::for_plan(plan)?;
@@ -79,10 +84,7 @@ impl Driver<'_> {
         if with_batches {
             self.run_task(Task::CheckKraft, self.broker_ids())?;
         }
-        let mut rejected = check_plan(self.plan)?.findings;
-        rejected.retain(|finding| finding.code == Code::TopicConfigRejected);
-        self.console.findings.replace("topic configs", rejected);
-        Ok(())
+        self.check_topics()
     }
 
     fn check_hand_over(&mut self) -> anyhow::Result<()> {
@@ -94,7 +96,7 @@ impl Driver<'_> {
         Ok(())
     }
 
-    fn verify(&mut self, with_data: bool) -> anyhow::Result<()> {
+    pub(super) fn verify(&mut self, with_data: bool) -> anyhow::Result<()> {
         verify(self.plan, with_data, &mut self.console.findings).map(|warning| self.warn(warning))
     }
 }
@@ -200,9 +202,8 @@ pub(super) fn verify_inputs(plan: &Plan, with_data: bool) -> anyhow::Result<(Sou
     };
     let data_check = (with_data && has_offsets).then(|| data::options(plan, offsets, &files::data(plan)));
     let options = VerifyOptions {
-        command_config: Some(plan.controller_client()),
         data_check: data_check.transpose()?,
-        ..VerifyOptions::new(plan.quorum())
+        ..VerifyOptions::for_plan(plan)
     };
     Ok((source, options))
 }

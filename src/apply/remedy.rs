@@ -28,6 +28,9 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
              host: `{refresh} --controller {id}@HOST:PORT`. A rollback needs one too, and can use a broker's host"
         ),
         Remedy::StartContainers => "start the containers of the controllers".to_owned(),
+        Remedy::StartControllers if plan.manifest.migrates_with_apache() => format!(
+            "start each controller as it last ran; until the finalization, that is Kafka 3.9 with {path}/nodes/ID/migration.properties"
+        ),
         Remedy::StartControllers => format!(
             "start each controller as it last ran: in dual write with `kraft-bridge serve --config \
              {path}/nodes/ID/migration.properties`, and after the migration with its server file"
@@ -44,6 +47,7 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
             "once those clients set a timeout, `{}{arguments} --accept zero-timeout-request`",
             plan.command(goal)
         ),
+        Remedy::Rescue => crate::workflows::apache::rescue(plan),
         Remedy::Apply => format!("`{}{arguments}`", plan.command(Goal::Migrate)),
         Remedy::RollBack => format!("`{}{arguments}`", plan.command(Goal::RollBack)),
     }

@@ -38,12 +38,8 @@ impl<'a> Driver<'a> {
                 for (node, _) in checked.iter().filter(|it| !it.1.is_reverted) {
                     open_for_append(&files::unmarked(plan, node.id))?;
                 }
-                self.record_data(
-                    checked
-                        .into_iter()
-                        .map(|(node, it)| (node, it.segments))
-                        .collect(),
-                )
+                let segments = checked.into_iter().map(|(node, it)| (node, it.segments));
+                self.record_data(&data::listing(segments))
             }
             Task::Prepare => {
                 // The task only takes longer without the samples.
@@ -79,6 +75,7 @@ impl<'a> Driver<'a> {
             | Task::ReadProducers
             | Task::ListSegments
             | Task::SetMarker
+            | Task::ExportLog
             | Task::FindProcess
             | Task::ReadSettings => bail!("internal error: {task:?} is not a step"),
         }

@@ -1,6 +1,7 @@
 //! The comparison of ZooKeeper and KRaft in a run, and what remains of it if `PLAN/state` was lost.
 
 use anyhow::{bail, ensure};
+use itertools::Itertools;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
@@ -15,6 +16,10 @@ use crate::report::{ReportDocument, write_page};
 /// The reason why differences prove nothing if [`is_outdated`] is true.
 pub(crate) const OUTDATED: &str = "the migrated metadata was not checked: the capture is missing, and ZooKeeper \
                                    does not have the changes since the brokers started in KRaft mode";
+
+/// The report of differences that the restart of an Apache Kafka controller may repair.
+#[derive(Debug, derive_more::Display)]
+pub(super) struct Diverged(String);
 
 /// Compares the metadata, and with `with_data` the messages and offsets. Returns a warning, if there is one.
 ///
@@ -58,6 +63,12 @@ pub(super) fn verify(
     }
     match report.verdict {
         Verdict::Equal => Ok(None),
+        _ if plan.manifest.migrates_with_apache() && !report.differences.is_empty() => {
+            bail!(Diverged(format!(
+                "ZooKeeper differs from the metadata log:\n{}\nthe full report is {page}",
+                report.differences.iter().take(10).join("\n")
+            )))
+        }
         _ if is_outdated(plan, &report) => {
             let problem = format!("{OUTDATED}; {page} lists the differences");
             findings.add(None, [Code::StateMissing.at_file(&plan.capture(), problem)]);

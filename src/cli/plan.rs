@@ -11,8 +11,8 @@ use kraft_bridge_config::View;
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
-use kraft_bridge_plan::Method;
 use kraft_bridge_plan::generate::{DEFAULT_CONTROLLER_LOG_DIR, DEFAULT_METRICS, Options};
+use kraft_bridge_plan::{ControllerKind, Method};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 use kraft_bridge_site::ExecutorOptions;
@@ -52,6 +52,10 @@ pub(crate) struct Plan {
     /// One full shutdown, or rolling restarts.
     #[arg(long, value_parser = method())]
     method: Option<Method>,
+    /// Online: the controllers that write to both KRaft and ZooKeeper [default: kraft-bridge, unless a plugin must run
+    /// in them]. With --refresh, `kraft-bridge` replaces those of a migration that is stuck.
+    #[arg(long, value_name = "KIND", value_parser = controller_kind())]
+    controllers: Option<ControllerKind>,
     /// Kafka release that the cluster runs at the end [default: that of --image or the newest --kafka-archive, or the newest].
     #[arg(long, value_name = "RELEASE")]
     release_version: Option<Release>,
@@ -138,6 +142,7 @@ impl Plan {
                 removed: self.remove_broker,
                 images: self.containers.image,
                 controllers: distinct(self.controller)?,
+                controller_kind: self.controllers,
                 controller_log_dir: log_dir,
                 accepted: self.accept,
                 from: self.from,
@@ -150,6 +155,7 @@ impl Plan {
             view: View::LOCAL,
             options: Options {
                 controllers: distinct(self.controller)?,
+                controller_kind: self.controllers,
                 controller_log_dir: log_dir.unwrap_or(DEFAULT_CONTROLLER_LOG_DIR.to_owned()),
                 method: self.method.unwrap_or(Method::Offline),
                 release: self.release_version.map_or_else(|| hosts.default_release(), Ok)?,
@@ -209,6 +215,13 @@ fn method() -> impl TypedValueParser<Value = Method> {
     PossibleValuesParser::new(["offline", "online"]).map(|name| match name.as_str() {
         "online" => Method::Online,
         _ => Method::Offline,
+    })
+}
+
+fn controller_kind() -> impl TypedValueParser<Value = ControllerKind> {
+    PossibleValuesParser::new(["kraft-bridge", "apache"]).map(|name| match name.as_str() {
+        "apache" => ControllerKind::Apache,
+        _ => ControllerKind::KraftBridge,
     })
 }
 

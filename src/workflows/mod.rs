@@ -1,6 +1,7 @@
 //! One function per command. Each takes plain options and returns its result as data, so that the commands, `apply`
 //! and its tasks share it.
 
+pub(crate) mod apache;
 pub(crate) mod assessment;
 pub(crate) mod capture;
 pub(crate) mod cleanup;

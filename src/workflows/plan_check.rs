@@ -41,6 +41,7 @@ const NOT_LIVE: &str = "the source is not a live cluster";
 const SEE_FINDINGS: &str = "see the warnings";
 /// The reasons to skip a check that leave nothing unchecked in `apply`.
 const NO_BROKERS: &str = "no broker runs in ZooKeeper mode";
+const APACHE_SESSIONS: &str = "Apache Kafka's controllers do not report theirs; `apply` checks at its end";
 const MIGRATED: &str = "it has been migrated";
 const ON_OTHER_HOSTS: &str = "`apply` checks the other hosts' files";
 /// The checks of the files and their names, in the order of the report.
@@ -276,6 +277,7 @@ fn metadata_findings(
             ));
         }
     }
+    check::takeover(&plan.manifest, &captured.cluster, &mut findings);
     findings.extend(topic_findings(
         plan.manifest.release,
         captured.cluster.topics.keys(),
@@ -299,6 +301,9 @@ fn check_sessions(
         return (Vec::new(), Some(NOT_LIVE));
     }
     let controllers = match plan.manifest.method {
+        Method::Online if is_started && super::apache::has_zookeeper_sessions(plan) => {
+            return (Vec::new(), Some(APACHE_SESSIONS));
+        }
         Method::Online if is_started => reports_of_plan(plan),
         _ => ControllerReports::new(),
     };
@@ -410,9 +415,16 @@ impl PlanReport {
     /// Returns the warnings and the skipped checks, for the confirmation of `apply`.
     pub(crate) fn for_review(&self) -> Vec<Finding> {
         let skipped = self.checks.iter().filter_map(|check| {
-            let reason = check
-                .not_checked
-                .filter(|reason| ![MIGRATED, NO_BROKERS, ON_OTHER_HOSTS, SEE_FINDINGS].contains(reason))?;
+            let reason = check.not_checked.filter(|reason| {
+                ![
+                    APACHE_SESSIONS,
+                    MIGRATED,
+                    NO_BROKERS,
+                    ON_OTHER_HOSTS,
+                    SEE_FINDINGS,
+                ]
+                .contains(reason)
+            })?;
             Some(Code::ConnectionNotChecked.at(check.name, reason))
         });
         let findings = self.findings.iter().cloned().chain(skipped);

@@ -23,7 +23,8 @@ use kraft_bridge_protocol::PartitionId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumPartition, DescribeQuorumRequest,
-    DescribeQuorumResponse, DescribeQuorumTopic, ENDPOINT_TYPE_CONTROLLER, ErrorCode, QuorumTopic,
+    DescribeQuorumResponse, DescribeQuorumTopic, ENDPOINT_TYPE_CONTROLLER, ErrorCode, OnlineMigrationRequest,
+    QuorumTopic,
 };
 use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 use tokio::task::JoinSet;
@@ -198,11 +199,17 @@ pub async fn query_connection(connection: &mut ClientConnection) -> Result<Query
     let cluster = describe_controllers(connection).await;
     let mut result = interpret(&response, cluster.as_ref());
     if let QueryResult::Leader(status) = &mut result {
-        let mut features = connection.api_versions().finalized_features.iter();
-        let feature = features.find(|feature| feature.name == METADATA_VERSION);
-        status.metadata_version = feature.map(|feature| MetadataVersion(feature.max_version_level));
+        status.metadata_version = metadata_version(connection);
     }
     Ok(result)
+}
+
+/// Returns the level from when the connection was opened.
+fn metadata_version(connection: &ClientConnection) -> Option<MetadataVersion> {
+    let mut features = connection.api_versions().finalized_features.iter();
+    features
+        .find(|feature| feature.name == METADATA_VERSION)
+        .map(|feature| MetadataVersion(feature.max_version_level))
 }
 
 /// Builds a DescribeQuorum request for the metadata log.
@@ -215,6 +222,13 @@ fn describe_quorum_request() -> DescribeQuorumRequest {
 
 /// Returns the registered controllers, on a best-effort basis: older releases do not list them.
 async fn describe_controllers(connection: &mut ClientConnection) -> Option<DescribeClusterResponse> {
+    // Apache Kafka would log each request as an error, throughout a migration.
+    if connection.api_versions().zk_migration_ready
+        && !connection.supports::<OnlineMigrationRequest>()
+        && metadata_version(connection) < Some(MetadataVersion::CONTROLLER_REGISTRATIONS)
+    {
+        return None;
+    }
     let request = DescribeClusterRequest {
         endpoint_type: ENDPOINT_TYPE_CONTROLLER,
         ..Default::default()

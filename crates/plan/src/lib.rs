@@ -13,6 +13,7 @@ mod alerts;
 pub mod check;
 pub mod clients;
 mod controller_keys;
+mod controller_kind;
 mod cost;
 mod directory;
 pub mod document;
@@ -29,6 +30,7 @@ mod running;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
+pub use controller_kind::ControllerKind;
 pub use cost::{Cost, batch_list};
 pub use directory::{Plan, PlanError, quoted};
 pub use host::{Host, ParseHostError};

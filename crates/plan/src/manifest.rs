@@ -11,8 +11,8 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 
-use crate::Host;
 use crate::sequencer::step::included;
+use crate::{ControllerKind, Host};
 
 /// The cluster and the method of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +40,9 @@ pub struct Manifest {
     /// point of no return. Otherwise, they first restart in KRaft mode, as in Apache Kafka's procedure.
     #[serde(default)]
     pub upgrades_in_dual_write: bool,
+    /// The controllers of an online migration, until it is finalized.
+    #[serde(default, skip_serializing_if = "ControllerKind::is_default")]
+    pub controller_kind: ControllerKind,
     /// True if the cluster ends on kraft-bridge controllers instead of Apache Kafka's.
     pub keeps_controllers: bool,
     /// True for a Compose project or a StatefulSet. The plan's directory shows that.
@@ -125,7 +128,8 @@ pub enum Stage {
     Upgrade,
     /// Online: a broker in migration mode, or a controller that connects to ZooKeeper.
     Migration,
-    /// Online: a broker in KRaft mode on Kafka 3.x. [`Manifest::upgrades_in_dual_write`] skips it.
+    /// Online: a broker in KRaft mode on Kafka 3.x, which [`Manifest::upgrades_in_dual_write`] skips; or an Apache Kafka
+    /// controller that finalizes the migration.
     Kraft,
     /// Online: a broker in ZooKeeper mode after a rollback, if it has to keep the release or the
     /// `inter.broker.protocol.version` of migration mode.
@@ -144,7 +148,7 @@ pub enum Stage {
 pub enum Program {
     /// The Kafka release that the brokers run before the migration.
     KafkaOld,
-    /// Kafka 3.9, for the online migration of older brokers, or for a revert to that release.
+    /// Kafka 3.9, for Apache controllers and older brokers in an online migration, or for a revert to that release.
     KafkaBridge,
     /// The target release of Kafka.
     KafkaNew,
@@ -217,7 +221,7 @@ impl Manifest {
     pub(crate) fn needs_static_voters(&self, node: NodeId, stage: Stage) -> bool {
         let is_online_broker =
             self.method == Method::Online && self.brokers().any(|broker| broker.id == node);
-        !self.has_dynamic_quorum || stage != Stage::Final || is_online_broker
+        !self.has_dynamic_quorum || stage != Stage::Final || is_online_broker || self.migrates_with_apache()
     }
 
     /// Returns the stages for which a node has a file.
@@ -229,7 +233,10 @@ impl Manifest {
             (is_broker, Stage::Original),
             (is_broker && self.upgrade == Upgrade::Separate, Stage::Upgrade),
             (is_online, Stage::Migration),
-            (is_broker && is_online, Stage::Kraft),
+            (
+                is_broker && is_online || self.migrates_with_apache(),
+                Stage::Kraft,
+            ),
             (is_broker && is_lasting, Stage::Rollback),
             (true, Stage::Final),
         ])
@@ -238,8 +245,8 @@ impl Manifest {
     /// Returns each of those stages with the program that runs it.
     pub fn programs(&self, node: &Node) -> Vec<(Program, Stage)> {
         let program = |stage| match node.broker {
-            None if stage != Stage::Final || self.keeps_controllers => Program::KraftBridge,
-            _ => self.broker_program(stage),
+            None => self.controller_program(stage),
+            Some(_) => self.broker_program(stage),
         };
         self.stages(node)
             .into_iter()

@@ -157,6 +157,10 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
                 "**A rollback is impossible once a broker starts;** only a [revert](#revert) remains. The outage \
                  continues until you answer; `--yes` answers in advance."
             }
+            Method::Online if manifest.migrates_with_apache() => {
+                "**A rollback is impossible once the next step has started a controller;** only a [revert](#revert) \
+                 remains. To stay in this state until you trust it, answer `no`, and run `apply` again later."
+            }
             Method::Online => {
                 "**A rollback is impossible after the next step;** only a [revert](#revert) remains. The cluster \
                  can stay in this state until you trust it: answer `no`, and run `apply` again later."

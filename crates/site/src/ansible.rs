@@ -130,7 +130,7 @@ impl Ansible<'_> {
             .hosts
             .plan
             .existing_zookeeper_jaas()
-            .filter(|_| program == Program::KraftBridge);
+            .filter(|_| node.broker.is_none() && program != Program::KafkaNew);
         let is_start = matches!(action, DeclaredAction::Start(_));
         let task = Declared {
             action,

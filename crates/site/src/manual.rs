@@ -91,6 +91,9 @@ impl Site for Manual<'_> {
 fn software(plan: &Plan, program: Program) -> String {
     match program {
         Program::KafkaOld => "its old Kafka release".to_owned(),
+        Program::KafkaBridge if plan.zookeeper_jaas().exists() => {
+            "Kafka 3.9 and the brokers' JAAS file".to_owned()
+        }
         Program::KafkaBridge => "Kafka 3.9".to_owned(),
         Program::KafkaNew => format!("Kafka {}", plan.manifest.release),
         Program::KafkaRevert(release) => format!("Kafka {release}"),

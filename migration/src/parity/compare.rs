@@ -174,8 +174,7 @@ fn run<'a>(
     options: &'a CompareOptions,
     confirmed: Option<&'a ConfirmedDifferences>,
 ) -> (Tally<'a>, ParityCheck) {
-    let pending = confirmed.map_or(&[][..], |confirmed| &confirmed.pending);
-    let not_compared = conditions::not_compared(observed, wanted, &options.kinds, pending);
+    let not_compared = conditions::not_compared(observed, wanted, &options.kinds, confirmed);
     let keys = confirmed.map(|confirmed| &confirmed.keys);
     let mut tally = Tally::new(options, projection.image, conditions::unknown(observed), keys);
     diff(observed, wanted, projection, options).for_kinds_in_parallel(&options.kinds, &mut tally);
@@ -200,7 +199,7 @@ pub fn summarize(
     options: &CompareOptions,
     confirmed: &ConfirmedDifferences,
 ) -> ParitySummary {
-    let not_compared = conditions::not_compared(&observed, &wanted, &options.kinds, &confirmed.pending);
+    let not_compared = conditions::not_compared(&observed, &wanted, &options.kinds, Some(confirmed));
     ParitySummary {
         verdict: Verdict::new(confirmed.keys.len() as u64, &not_compared),
         not_compared,

@@ -8,9 +8,9 @@ use kraft_bridge_metadata::authorizer::HostMatching;
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 use kraft_bridge_protocol::text::counted;
 
-use super::Notice;
 use super::compare::{KraftInput, ZookeeperInput};
 use super::tally::UnreadableData;
+use super::{ConfirmedDifferences, Notice};
 use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow, kraft_host_matching};
 use crate::legacy::LegacyCluster;
 use crate::translate::ids;
@@ -41,19 +41,22 @@ pub(super) fn unknown(observed: &ZookeeperInput<'_>) -> UnreadableData {
     unknown
 }
 
-/// Returns what could not be compared; any entry prevents a verdict of equal. `pending` holds the differences
-/// that were neither confirmed nor resolved.
+/// Returns what could not be compared; any entry prevents a verdict of equal. `pass` is `None` between files.
 pub(super) fn not_compared(
     observed: &ZookeeperInput<'_>,
     wanted: &KraftInput<'_>,
     kinds: &BTreeSet<Kind>,
-    pending: &[DiffItem],
+    pass: Option<&ConfirmedDifferences>,
 ) -> Vec<Notice> {
     // A znode that could not be decoded could not be compared either.
     let findings = blockers(observed)
         .cloned()
         .chain(unfinished_log(observed, wanted))
-        .chain(pending.iter().map(not_settled))
+        .chain(pass.iter().flat_map(|it| &it.pending).map(not_settled))
+        .chain(
+            pass.filter(|it| it.is_writer_stuck)
+                .map(|_| Code::WriterStuck.summary_at("/migration")),
+        )
         .chain(nothing_compared(observed, wanted, kinds));
     findings.map(Notice::from).sorted().collect()
 }
@@ -120,8 +123,8 @@ fn rolled_back(wanted: &KraftInput<'_>, relation: Relation) -> Option<Finding> {
     }
     let is_unrecorded =
         (features.migration_state, relation) == (Some(ZkMigrationState::Migration), Relation::Copied);
-    let problem = "the log records a migration in progress, but ZooKeeper has no record of it, so it \
-                   appears to have been rolled back";
+    let problem = "the log records a migration in progress, but ZooKeeper has no record of it: the source \
+                   predates the takeover, or the migration was rolled back";
     is_unrecorded.then(|| finding(problem))
 }
 

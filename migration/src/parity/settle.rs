@@ -27,6 +27,8 @@ pub struct ConfirmedDifferences {
     pub pending: Vec<DiffItem>,
     /// Number of re-read rounds and of differences that disappeared.
     pub settling: Settling,
+    /// True if `/migration` has not reached the end of the log as it was when the pass began.
+    pub is_writer_stuck: bool,
 }
 
 /// Tracks candidate differences over time. All times are on one monotonic clock.
@@ -115,6 +117,7 @@ impl DifferenceTracker {
             keys: confirmed.map(|(key, _)| key.clone()).collect(),
             pending,
             settling: Settling { rounds, settled },
+            is_writer_stuck: false,
         }
     }
 

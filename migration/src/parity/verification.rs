@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::Offset;
 
 use super::zk_side::ZkMetadata;
@@ -20,6 +21,8 @@ use crate::znode::Zxid;
 const REREAD_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum duration of a pass, in settle windows, if differences keep changing.
 const WINDOWS_MAX: u32 = 6;
+/// Minimum time that the active controller has to write a committed record to ZooKeeper.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Failure of a comparison pass.
 #[derive(Debug, thiserror::Error)]
@@ -36,6 +39,9 @@ pub enum PassError<E> {
 pub trait KraftSource {
     /// The error of a failed read.
     type Error;
+
+    /// True if a pass must see ZooKeeper being written. The active controller knows its own lag.
+    const AWAITS_WRITER: bool = false;
 
     /// Returns the metadata as it was last read.
     fn wanted(&self) -> KraftInput<'_>;
@@ -105,19 +111,46 @@ impl<K: KraftSource> Verification<K> {
         let started = self.start.elapsed();
         let mut rounds = 0;
         self.round(options)?;
+        let committed = self.kraft.wanted().end.offset;
         loop {
             let now = self.start.elapsed();
             if now - started > self.window {
                 self.settle.narrow();
             }
-            if !self.settle.has_pending() || now - started > self.window * WINDOWS_MAX {
-                return Ok(self.settle.confirm(rounds));
+            let is_writer_stuck = self.is_unwritten(committed);
+            let is_settled = !self.settle.has_pending() || now - started > self.window * WINDOWS_MAX;
+            if is_settled
+                && (!is_writer_stuck || rounds > 0 && now - started > self.window.max(WRITE_TIMEOUT))
+            {
+                return Ok(ConfirmedDifferences {
+                    is_writer_stuck,
+                    ..self.settle.confirm(rounds)
+                });
             }
             #[expect(clippy::disallowed_methods, reason = "the sources send no change events")]
-            thread::sleep(REREAD_INTERVAL.min(self.window));
+            thread::sleep(if is_settled {
+                REREAD_INTERVAL
+            } else {
+                REREAD_INTERVAL.min(self.window)
+            });
             self.round(options)?;
             rounds += 1;
         }
+    }
+
+    /// Returns true if a live quorum in dual write has not recorded `committed` in a live ZooKeeper.
+    fn is_unwritten(&self, committed: Offset) -> bool {
+        let (wanted, cluster) = (self.kraft.wanted(), self.zookeeper.observed().cluster);
+        let is_writing = wanted.replay.image().features.migration_state == Some(ZkMigrationState::Migration);
+        K::AWAITS_WRITER
+            && wanted.is_live
+            && self.zookeeper.is_live()
+            && is_writing
+            && cluster.has_kraft_controller()
+            && cluster
+                .migration
+                .and_then(|it| it.log_end())
+                .is_none_or(|end| end.offset < committed)
     }
 
     fn round(&mut self, options: &CompareOptions) -> Result<(), PassError<K::Error>> {

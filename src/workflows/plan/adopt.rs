@@ -15,14 +15,15 @@ use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::SCHEME;
-use kraft_bridge_observe::cluster::once::{QuorumState, has_apache_controller, is_open, voter_address};
+use kraft_bridge_observe::cluster::once::{QuorumState, apache_controllers, is_open, voter_address};
 use kraft_bridge_observe::cluster::running_configs;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
     Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Origin, log_dir_pattern,
     take_trust,
 };
-use kraft_bridge_plan::{Method, RunningConfig};
+use kraft_bridge_plan::sequencer::ApacheProcess;
+use kraft_bridge_plan::{ControllerKind, Method, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_tunnel::Route;
@@ -65,7 +66,7 @@ pub(super) fn adopt(
         from.strip_prefix(SCHEME)
             .context("the files belong to a migration that has begun, so --from must be a zk:// address")
     });
-    let (connect, adoption) = (connect.transpose()?, Adoption::new(files, node)?);
+    let (connect, adoption) = (connect.transpose()?, Adoption::new(files, node));
     let configured = adoption.controllers(view);
     let servers = configured
         .iter()
@@ -90,29 +91,15 @@ pub(super) fn adopt(
          hand\" in docs/troubleshooting.md. Otherwise, start them",
     )?;
     let voters = voters(&quorum, &configured, &request.options.controllers, &view.route)?;
-    let is_apache = has_apache_controller(voters.values(), &client(&for_controllers, view)?)?;
-    ensure!(
-        !is_apache || matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized),
-        "cannot adopt a migration with Apache Kafka's controllers (the phase is {}); finalize it or roll it back \
-         as Kafka's guide describes, and then run `kraft-bridge plan` again. See \"Apache Kafka's controllers lead \
-         the migration\" in docs/troubleshooting.md",
-        quorum.phase
-    );
+    let processes = apache_controllers(voters.values(), &client(&for_controllers, view)?)?;
     let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));
     let mut running = known(running_configs(addresses, client(&for_controllers, view)));
     adoption.complete(&mut running);
     let zookeeper = adoption.zookeeper(&Vec::from_iter(running.values()), connect)?;
     let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas, view)?;
 
-    let mut options = options(request, &quorum, voters, &running)?;
-    // The steps replace the controllers with Apache Kafka's only after the brokers' upgrade.
-    if let Some(newest) = releases(&quorum).max().filter(|_| is_apache) {
-        ensure!(
-            newest.line() >= options.release.line(),
-            "a plan cannot upgrade the brokers from Kafka {newest} under Apache Kafka's controllers; to adopt the \
-             cluster for `revert`, pass their release as --release-version"
-        );
-    }
+    let kind = controller_kind(request, &quorum, &processes)?;
+    let mut options = options(request, &quorum, voters, &running, kind)?;
     options.has_dynamic_quorum |= adoption.has_dynamic_quorum();
     let has_upgraded_broker = releases(&quorum)
         .min()
@@ -137,6 +124,7 @@ pub(super) fn adopt(
         brokers.iter().copied(),
         ClientConfig::decode(&for_brokers),
     )));
+    adoption.complete_brokers(&cluster, &mut running);
     // A broker's release or protocol version can be older than the metadata version.
     let releases = versions::query(brokers, &cluster, &for_brokers).into_values();
     let oldest = releases.chain(adoption.migration_protocol()).min();
@@ -156,6 +144,59 @@ pub(super) fn adopt(
         Draft::new(&generated, request.zookeeper_jaas.as_deref(), view).refresh(&cluster, &changes)?;
     generated.configs = draft.configs();
     Ok((generated, draft, quorum.phase))
+}
+
+/// Returns the kind of controller whose steps lead from the running `processes` to the target release.
+fn controller_kind(
+    request: &PlanRequest,
+    quorum: &QuorumState,
+    processes: &[Option<ApacheProcess>],
+) -> anyhow::Result<ControllerKind> {
+    let target = request.options.release;
+    let is_dedicated = quorum
+        .status
+        .voters
+        .iter()
+        .all(|it| !quorum.image.brokers.contains_key(&it.node_id));
+    let has_steps = match quorum.phase {
+        Phase::Zookeeper => false,
+        Phase::Finalized => {
+            let is_unfinished = processes
+                .iter()
+                .flatten()
+                .any(|it| it.is_migrating || it.release < Some(target))
+                || releases(quorum).any(|it| it.line() < target.line());
+            is_unfinished
+                && is_dedicated
+                && target >= Release::V3_9
+                && (!request.has_method || request.options.method == Method::Online)
+        }
+        _ => true,
+    };
+    let kind = if has_steps && processes.iter().all(Option::is_some) {
+        ControllerKind::Apache
+    } else {
+        ControllerKind::KraftBridge
+    };
+    ensure!(
+        request
+            .options
+            .controller_kind
+            .is_none_or(|it| it == kind || !has_steps),
+        "the controllers of this migration are not of that kind; omit --controllers. To replace Apache Kafka's, then run \
+         `kraft-bridge plan --refresh PLAN --controllers kraft-bridge`"
+    );
+    // The steps replace kraft-bridge controllers with Apache Kafka's only after the brokers' upgrade.
+    let is_replaced =
+        kind == ControllerKind::KraftBridge && processes.iter().flatten().any(|it| !it.is_migrating);
+    if let Some(newest) = releases(quorum).max().filter(|_| is_replaced) {
+        ensure!(
+            newest.line() >= target.line(),
+            "a plan cannot upgrade the brokers from Kafka {newest} under these controllers; to adopt the cluster for \
+             `revert`, pass their release as --release-version"
+        );
+    }
+    Ok(kind)
 }
 
 /// Returns the actual voters.
@@ -227,14 +268,17 @@ fn options(
     quorum: &QuorumState,
     controllers: Voters,
     running: &BTreeMap<NodeId, RunningConfig>,
+    kind: ControllerKind,
 ) -> anyhow::Result<Options> {
     let mut options = Options {
         controllers,
+        controller_kind: Some(kind),
         ..request.options.clone()
     };
     let (oldest, target) = (releases(quorum).min(), options.release.line());
     let is_outdated = oldest.is_some_and(|it| it.line() < target);
-    let is_online = !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized)
+    let is_online = kind == ControllerKind::Apache
+        || !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized)
         || running
             .values()
             .any(|it| it.properties().is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));

@@ -20,12 +20,13 @@ use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_observe::cluster::once::is_open;
-use kraft_bridge_observe::cluster::{RunningConfigs, running_configs};
+use kraft_bridge_observe::cluster::{Observer, RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
     BrokerFile, Draft, Generated, Generator, Options, ReportedVersions, take_trust,
 };
+use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
@@ -114,9 +115,21 @@ pub(crate) fn create_plan(
     let status_pages = summary::status_pages(&generated);
     report.prepend("the brokers' files", generated.findings, None, accepted);
     report.add_clients(&plan, Clients::load(&plan)?.assess(&plan), accepted);
+    // The report has the error if a client's file is invalid.
+    let migration = adopted_in.and_then(|_| {
+        let mut seen = Observer::new(&plan).ok()?.observe(Scope::Nodes);
+        super::apache::complete(&plan, &mut seen);
+        seen.migration
+    });
     Ok(Summary {
         is_adopted: adopted_in.is_some(),
-        is_finalized: adopted_in == Some(Phase::Finalized),
+        phase: adopted_in,
+        rescue: migration
+            .as_ref()
+            .filter(|it| it.stuck.is_some())
+            .map(|_| super::apache::rescue(&plan)),
+        migration,
+        required_plugin: generated.required_plugin,
         changes,
         cost: generated.cost,
         status_pages,

@@ -6,7 +6,9 @@ use std::path::PathBuf;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
+use kraft_bridge_health::Phase;
 use kraft_bridge_plan::generate::Generated;
+use kraft_bridge_plan::sequencer::MigrationState;
 use kraft_bridge_plan::{Cost, Manifest, Method, Upgrade, batch_list, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
@@ -25,9 +27,17 @@ pub(crate) struct Summary {
     pub(super) manifest: Manifest,
     /// True if the migration had begun without this plan.
     pub(super) is_adopted: bool,
-    /// True if a rollback is no longer possible.
+    /// The phase of that migration, and its state unless it is finalized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) phase: Option<Phase>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) migration: Option<MigrationState>,
+    /// The way forward if one of its controllers is stuck.
     #[serde(skip)]
-    pub(super) is_finalized: bool,
+    pub(super) rescue: Option<String>,
+    /// The reason why Apache Kafka's controllers were chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) required_plugin: Option<String>,
     #[serde(skip)]
     pub(super) rehearse_command: String,
     /// The cost of the whole migration, including any steps before an adoption.
@@ -93,6 +103,21 @@ impl Summary {
                 format!("{controllers} ({program}, {quorum} quorum)"),
             ),
         ];
+        if manifest.migrates_with_apache() {
+            let reason = self
+                .required_plugin
+                .iter()
+                .map(|it| format!(", because {it}"))
+                .join("");
+            fields.push(("dual write:", format!("by {}{reason}", manifest.controller_kind)));
+        }
+        fields.extend(self.phase.map(|phase| ("phase:", phase.to_string())));
+        fields.extend(
+            self.migration
+                .iter()
+                .flat_map(|it| &it.blockers)
+                .map(|it| ("waiting:", it.clone())),
+        );
         fields.extend(
             self.order
                 .iter()
@@ -200,7 +225,15 @@ impl Summary {
             }
         };
         if self.is_adopted {
-            with_reversal(conclusion, &path, self.is_finalized)
+            let rescue = self
+                .rescue
+                .iter()
+                .map(|it| format!("`apply` first restarts that controller. If that does not help: {it}"));
+            with_reversal(
+                conclusion.lines("stuck", rescue),
+                &path,
+                self.phase == Some(Phase::Finalized),
+            )
         } else {
             conclusion
         }

@@ -5,15 +5,17 @@ mod output;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::BlockerCode;
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::online::rollback_preview::{RollbackPreview, ZooKeeper};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
+use kraft_bridge_migration::online::rollback_preview::{Rollback, ZooKeeper};
 use kraft_bridge_migration::parity;
-use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_migration::parity::{KraftInput, KraftSource};
 use kraft_bridge_observe::cluster::current_journal;
 use kraft_bridge_observe::default_compare_options;
 use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::position;
-use kraft_bridge_plan::{Method, Plan, Stage};
+use kraft_bridge_plan::{Method, Plan, Program, Stage};
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_terminal::progress::Progress;
 
@@ -31,31 +33,62 @@ pub(crate) fn rehearse(
     quorum: &Quorum,
     status: OnlineMigrationResponse,
 ) -> anyhow::Result<RehearsalOutput> {
-    let mut zookeeper = ZooKeeper::default();
-    let summary = Progress::new(&mut zookeeper).read_all(source.open()?.as_mut())?;
-    let cluster_id = zookeeper.cluster(None).cluster_id;
-    let kraft = KraftMetadata::from_quorum(&quorum.uri, &quorum.config()?, cluster_id.as_deref())?;
-    let (wanted, options) = (kraft.wanted(), default_compare_options()?);
-    let image = wanted.replay.image();
-    let rehearsal = RollbackPreview {
-        cluster_id: cluster_id.as_deref().unwrap_or_default(),
-        zookeeper: &zookeeper,
-        image,
-        end: wanted.end,
-        password_encoder: source.legacy_broker()?.and_then(|broker| broker.password_encoder),
-        entropy: options.salt,
-        now: options.now,
-    };
-    let rolled_back = kraft_bridge_admin::runtime()?.block_on(rehearsal.run());
-    let is_copied = image.features.migration_state == Some(ZkMigrationState::Migration);
-    let compare = || parity::compare(rolled_back.observed(&summary), wanted, &options, None);
-    let simulation = SimulatedRollback {
-        parity: is_copied.then(compare),
-        znodes: rolled_back.znodes,
-        without_leader: rolled_back.without_leader,
-        blockers: rolled_back.blockers,
-    };
-    Ok(RehearsalOutput::new(status, simulation))
+    let copy = ZookeeperCopy::read(source)?;
+    let kraft = KraftMetadata::from_quorum(
+        &quorum.uri,
+        &quorum.config()?,
+        copy.zookeeper.cluster(None).cluster_id.as_deref(),
+    )?;
+    Ok(RehearsalOutput::new(
+        status,
+        copy.roll_back(kraft.wanted(), false)?,
+    ))
+}
+
+/// ZooKeeper in memory.
+pub(crate) struct ZookeeperCopy {
+    zookeeper: ZooKeeper,
+    summary: CaptureSummary,
+    password_encoder: Option<PasswordEncoder>,
+}
+
+impl ZookeeperCopy {
+    pub(crate) fn read(source: &Source) -> anyhow::Result<ZookeeperCopy> {
+        let mut zookeeper = ZooKeeper::default();
+        let summary = Progress::new(&mut zookeeper).read_all(source.open()?.as_mut())?;
+        Ok(ZookeeperCopy {
+            zookeeper,
+            summary,
+            password_encoder: source.legacy_broker()?.and_then(|broker| broker.password_encoder),
+        })
+    }
+
+    /// Rolls the copy back to a log that was read after it.
+    pub(crate) fn roll_back(
+        self,
+        wanted: KraftInput<'_>,
+        allow_mass_delete: bool,
+    ) -> anyhow::Result<SimulatedRollback> {
+        let (image, options) = (wanted.replay.image(), default_compare_options()?);
+        let rollback = Rollback {
+            cluster_id: wanted.cluster_id.unwrap_or_default(),
+            image,
+            end: wanted.end,
+            password_encoder: self.password_encoder,
+            entropy: options.salt,
+            now: options.now,
+            allow_mass_delete,
+        };
+        let rolled_back = kraft_bridge_admin::runtime()?.block_on(rollback.preview(&self.zookeeper));
+        let is_copied = image.features.migration_state == Some(ZkMigrationState::Migration);
+        let compare = || parity::compare(rolled_back.observed(&self.summary), wanted, &options, None);
+        Ok(SimulatedRollback {
+            parity: is_copied.then(compare),
+            znodes: rolled_back.znodes,
+            without_leader: rolled_back.without_leader,
+            blockers: rolled_back.blockers,
+        })
+    }
 }
 
 /// Rehearses a plan's rollback; `None` unless its controllers have taken over.
@@ -67,7 +100,13 @@ pub(crate) fn rehearse_plan(plan: &Plan) -> anyhow::Result<Option<RehearsedChang
     let running = position(&plan.manifest, &current_journal(plan)?)?.running;
     let mut launches = plan.manifest.brokers().filter_map(|node| running.get(&node.id));
     let is_registered = launches.any(|it| matches!(it.stage, Stage::Migration | Stage::Kraft | Stage::Final));
-    if plan.manifest.method == Method::Offline || !is_registered {
+    // With Apache Kafka's controllers, the rehearsal is a step.
+    let has_apache = plan
+        .manifest
+        .controllers()
+        .filter_map(|node| running.get(&node.id))
+        .any(|it| it.program != Program::KraftBridge);
+    if plan.manifest.method == Method::Offline || !is_registered || has_apache {
         return Ok(None);
     }
     let quorum = Quorum::for_plan(plan)?;

@@ -18,13 +18,13 @@ use serde::Serialize;
 use crate::workflows::assessment;
 
 /// Result of rolling back the in-memory copy.
-pub(super) struct SimulatedRollback {
+pub(crate) struct SimulatedRollback {
     pub(super) znodes: ZnodeChanges,
     /// Partitions that no running broker can lead.
     pub(super) without_leader: Vec<String>,
     /// Comparison of the copy with the log; `None` before the metadata has been copied to the log.
-    pub(super) parity: Option<ParityReport>,
-    pub(super) blockers: Vec<Blocker>,
+    pub(crate) parity: Option<ParityReport>,
+    pub(crate) blockers: Vec<Blocker>,
 }
 
 /// Output of a rehearsed rollback.

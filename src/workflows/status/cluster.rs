@@ -198,6 +198,7 @@ pub(super) mod tests {
             upgrade: kraft_bridge_plan::Upgrade::None,
             raises_protocol: false,
             upgrades_in_dual_write: false,
+            controller_kind: Default::default(),
             keeps_controllers: false,
             can_hand_over: false,
             has_dynamic_quorum: false,
@@ -234,6 +235,7 @@ pub(super) mod tests {
             is_leader: true,
             is_caught_up: true,
             is_kraft_bridge: Some(true),
+            apache: None,
         };
         Observation {
             cluster_id: Some(manifest().cluster_id),

@@ -68,6 +68,9 @@ impl Subject {
         let position = position(&plan.manifest, &entries)?;
         let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
         let mut seen = reconcile(seen, &plan.manifest, is_in_kraft, condition);
+        if condition.is_none_or(|it| it == Condition::Parity) {
+            super::apache::complete(plan, &mut seen);
+        }
         if let Some(deployment) = Deployment::load(plan)? {
             seen.add_states(deployment.cluster(plan).states());
         }

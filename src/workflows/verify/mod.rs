@@ -16,6 +16,7 @@ use kraft_bridge_observe::data_check::{DataCheckOptions, DataChecker};
 use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_observe::source::{Source, SourceLocation, decoder};
 use kraft_bridge_observe::{data_check, default_compare_options};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_terminal::progress::Progress;
 
 pub(crate) use self::watch::Watch;
@@ -63,6 +64,14 @@ impl VerifyOptions {
             ignore: None,
             settle: Duration::from_secs(10),
             data_check: None,
+        }
+    }
+
+    /// Creates the options for a plan's controllers.
+    pub(crate) fn for_plan(plan: &Plan) -> VerifyOptions {
+        VerifyOptions {
+            command_config: Some(plan.controller_client()),
+            ..VerifyOptions::new(plan.quorum())
         }
     }
 

@@ -43,8 +43,8 @@ macro_rules! config_files { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the brokers have a custom principal builder, and the controllers use Kafka's default",
         impact: "forwarded requests fail if the class serializes principals (KafkaPrincipalSerde) in its own format, \
             or not at all",
-        fix: "run `kraft-bridge rehearse`, which forwards a request. If the class has its own format, migrate offline \
-            and set it on the controllers. It must return the controller listener's user unchanged";
+        fix: "run `kraft-bridge rehearse`, which forwards a request. If the class has its own format, set it on the \
+            controllers, which must be Apache Kafka's. It must return the controller listener's user unchanged";
     ControllerFilesRequired = "controller-files-required", Warning,
         summary: "a controller's configuration refers to files on a broker's host",
         impact: "the controller does not start without these files and config provider values",

@@ -3,6 +3,8 @@
 //! After a change, regenerate `docs/reference/findings.md` with `UPDATE_DOCS=1 cargo test`.
 
 #[macro_use]
+mod apache;
+#[macro_use]
 mod applications;
 #[macro_use]
 mod cluster;
@@ -110,6 +112,6 @@ const CHECK_STRAY: &str = "if this broker served the partition until it stopped,
 codes! {
     Code "The kind of a finding."
     [cluster topics configs security other_state config_files settings log_dirs
-     verification transactions applications hosts containers kubernetes revert]
+     verification apache transactions applications hosts containers kubernetes revert]
 }
 codes! { BlockerCode "The kind of a blocker of an online migration." [online] }

@@ -27,8 +27,7 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the authorizer is not part of Apache Kafka",
         impact: "its rules are not migrated: they are not stored in ZooKeeper, or not in Kafka's format",
         fix: "check that this authorizer works in KRaft mode",
-        note: "kraft-bridge controllers cannot load an authorizer class. Migrate such a cluster offline, to \
-            Apache Kafka controllers",
+        note: "kraft-bridge controllers cannot load an authorizer class, so `plan` chooses Apache Kafka's",
         is_omission: true;
     NoSuperUsers = "no-super-users", Warning,
         summary: "the broker sets an authorizer, but not super.users",

@@ -6,6 +6,7 @@ use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{FileError, list_names};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
+use kraft_bridge_migration::parity::KraftInput;
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch, Timestamp};
 
 use super::export::{MetadataExport, SUFFIX, invalid};
@@ -61,6 +62,17 @@ impl CommittedMetadata {
     /// Returns the metadata.
     pub fn image(&self) -> &MetadataImage {
         self.replay.image()
+    }
+
+    /// Returns the KRaft side of a comparison.
+    pub fn input(&self) -> KraftInput<'_> {
+        KraftInput {
+            replay: &self.replay,
+            target: "the controllers' logs",
+            cluster_id: Some(&self.cluster_id),
+            end: self.end,
+            is_live: false,
+        }
     }
 
     /// Fails unless the metadata is final.

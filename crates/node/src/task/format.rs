@@ -32,8 +32,14 @@ impl Runner<'_> {
             .non_empty(INTER_BROKER_PROTOCOL_VERSION)
             // Only Kafka 3.9 runs in migration mode with an older protocol version than any release has.
             .map(|protocol| protocol.parse().unwrap_or(Release::V3_9));
+        // The file for migration mode can need a JVM's plugins to connect.
+        let stage = if self.plan.manifest.migrates_with_apache() {
+            Stage::Kraft
+        } else {
+            Stage::Migration
+        };
         self.log(&format_node(&FormatOptions {
-            config: self.config(Stage::Migration),
+            config: self.config(stage),
             cluster_id: Some(self.plan.manifest.cluster_id.clone()),
             release_version: release,
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
@@ -55,7 +61,11 @@ impl Runner<'_> {
             self.log(&format_node(&FormatOptions {
                 config: self.config(Stage::Final),
                 cluster_id: Some(manifest.cluster_id.clone()),
-                release_version: Some(manifest.release),
+                release_version: Some(if manifest.migrates_with_apache() {
+                    Release::V3_9
+                } else {
+                    manifest.release
+                }),
                 zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
                 no_initial_controllers: config.quorum.is_dynamic(),
                 ..FormatOptions::default()

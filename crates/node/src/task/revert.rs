@@ -134,6 +134,17 @@ impl Runner<'_> {
         Ok(serde_json::to_string_pretty(&export)?)
     }
 
+    /// Exports the log of a controller in migration mode; `None` if its host or disk is new.
+    pub(super) fn export_log(&self, is_final: bool) -> anyhow::Result<Option<MetadataExport>> {
+        let config = &self.load(Stage::Migration)?;
+        if is_final {
+            process::require_stopped(config, EXIT_TIMEOUT)?;
+        }
+        directories::is_formatted(config, &self.plan.manifest.cluster_id)?
+            .then(|| MetadataExport::read(config))
+            .transpose()
+    }
+
     fn check_broker(
         &mut self,
         task: RevertTask,

@@ -12,6 +12,7 @@ use super::probe::Target;
 use super::revert::{DirectoryChanges, RevertInput, Stamps};
 use super::runner::Runner;
 use super::{Checked, CommandLine, Content, Found, Prepared, ProcessConfig, Recorded, WatchedStart};
+use crate::revert::MetadataExport;
 
 /// A task with its input.
 pub trait NodeTask: Serialize {
@@ -66,6 +67,7 @@ tasks! {
     SetMarker = SetMarker: set_marker(is_present: bool) -> ();
     FindProcess = FindProcess: find_process(start: Option<WatchedStart>) -> Found;
     ReadSettings = ReadSettings: read_settings(last_command_line: Option<CommandLine>) -> ProcessConfig;
+    ExportLog = ExportLog: export_log(is_final: bool) -> Option<MetadataExport>;
     Export = Revert(Export): export(revert: RevertInput) -> String;
     CheckRevert = Revert(Check): check_revert(revert: RevertInput) -> Vec<DirectoryChanges>;
     ExportFinal = Revert(ExportFinal): export_final(revert: RevertInput) -> (Stamps, Option<String>);

@@ -167,6 +167,7 @@ pub(super) fn migration_state(response: &OnlineMigrationResponse) -> MigrationSt
         blockers: blockers(&status),
         parity_problem: status.parity_problem.or(unchecked),
         rollback_blockers: blockers(&MigrationStatus::for_rollback(response.clone())),
+        ..MigrationState::default()
     }
 }
 

@@ -8,6 +8,7 @@
 //! Connections stay open between observations, and new ones are opened in the background. The health never comes
 //! from a broker's Metadata response, which can be stale and is filtered by ACLs.
 
+mod apache;
 mod attempt;
 mod brokers;
 mod interpret;
@@ -33,7 +34,8 @@ use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::client::ConnectionSettings;
-use kraft_bridge_plan::sequencer::{Observation, Scope};
+use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_plan::sequencer::{MigrationState, Observation, Scope};
 use kraft_bridge_plan::{Manifest, Node, Plan, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -60,6 +62,9 @@ const FIRST_WAIT: Duration = Duration::from_secs(5);
 const WAIT: Duration = Duration::from_secs(1);
 /// The timeout for [`Scope::Nodes`], which is polled during the downtime of an offline migration.
 const NODES_WAIT: Duration = Duration::from_millis(100);
+
+/// Time in which an Apache Kafka controller must have written a committed record to ZooKeeper.
+const WRITE_WAIT: Duration = Duration::from_secs(3);
 
 /// A read-only client of a whole cluster. It must not be used or dropped inside an async runtime.
 pub struct Observer {
@@ -194,6 +199,9 @@ impl Observer {
                 Err(reason) => seen.problems.push(format!("the phase is unknown: {reason}")),
             }
         }
+        if let Some(leader) = leader.filter(|leader| leader.migration.is_none()) {
+            seen.migration = self.apache_migration(&leader, &metadata, &mut seen.problems);
+        }
         let config = self.static_config();
         seen.health = seen.phase.and_then(|phase| metadata.health(phase, scope, config));
         seen.zookeeper_processes = metadata.zookeeper_processes();
@@ -217,6 +225,28 @@ impl Observer {
         let scopes = ["", &broker.to_string()].map(|name| configs.get(ConfigResource::Broker, name));
         let entries = scopes.into_iter().flatten().flatten();
         Some(entries.map(|(key, value)| (key.clone(), value.clone())).collect())
+    }
+
+    /// Derives the state of a migration with Apache Kafka's controllers. Waits for a write that is merely pending.
+    fn apache_migration(
+        &mut self,
+        leader: &Leader,
+        metadata: &Metadata,
+        problems: &mut Vec<String>,
+    ) -> Option<MigrationState> {
+        let (image, zookeeper) = (metadata.image.as_ref()?, &mut self.planned.as_mut()?.zookeeper);
+        let (mut state, clock) = (
+            apache::migration_state(&leader.status, image, metadata.zookeeper.as_ref()?)?,
+            Clock::start(),
+        );
+        while state.needs_comparison && state.stuck.is_some() && clock.elapsed() < WRITE_WAIT {
+            pause(NODES_WAIT);
+            let cluster = self
+                .runtime
+                .block_on(zookeeper.read(Scope::Nodes, WAIT, problems))?;
+            state = apache::migration_state(&leader.status, image, &cluster)?;
+        }
+        Some(state)
     }
 
     /// Probes the ports and the controllers. Returns the leader.

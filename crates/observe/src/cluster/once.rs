@@ -12,13 +12,13 @@ use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings};
+use kraft_bridge_plan::sequencer::ApacheProcess;
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::rpc::OnlineMigrationRequest;
 use kraft_bridge_tunnel::Route;
 use rayon::prelude::*;
 
-use super::{interpret, port};
+use super::{apache, interpret, port};
 use crate::metadata::KraftMetadata;
 
 const ZOOKEEPER_PORT: u16 = 2181;
@@ -91,19 +91,22 @@ pub fn voter_address<'a>(
     addresses.dedup().find_or_first(|it| is_open(it, route))
 }
 
-/// Returns true if one of the controllers responds, and is Apache Kafka's.
-pub fn has_apache_controller<'a>(
+/// Describes each of the controllers that responds, with `None` for kraft-bridge.
+pub fn apache_controllers<'a>(
     controllers: impl IntoIterator<Item = &'a Endpoint>,
     client: &ClientConfig,
-) -> anyhow::Result<bool> {
+) -> anyhow::Result<Vec<Option<ApacheProcess>>> {
     let (settings, runtime) = (ConnectionSettings::new(client)?, kraft_bridge_admin::runtime()?);
-    let mut open = controllers.into_iter().filter(|it| is_open(it, &client.route));
-    Ok(open.any(|endpoint| {
+    let open = controllers.into_iter().filter(|it| is_open(it, &client.route));
+    let describe = |endpoint| {
         runtime.block_on(async {
-            let connection = ClientConnection::open(endpoint, &settings).await;
-            connection.is_ok_and(|it| !it.supports::<OnlineMigrationRequest>())
+            ClientConnection::open(endpoint, &settings)
+                .await
+                .ok()
+                .map(|it| apache::process(&it))
         })
-    }))
+    };
+    Ok(open.filter_map(describe).collect())
 }
 
 /// Returns true if all ports of a broker are closed. It stays registered until its session expires.

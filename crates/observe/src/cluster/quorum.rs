@@ -114,6 +114,7 @@ impl Quorum {
                 is_leader,
                 is_caught_up: is_leader || age.is_some_and(|age| age <= CAUGHT_UP_AGE_MAX_MS),
                 is_kraft_bridge: connection.map(ClientConnection::supports::<OnlineMigrationRequest>),
+                apache: connection.and_then(super::apache::process),
             }
         };
         let voters = leader.status.voters.iter();

@@ -160,6 +160,8 @@ impl KraftMetadata {
 impl KraftSource for KraftMetadata {
     type Error = KraftReadError;
 
+    const AWAITS_WRITER: bool = true;
+
     fn wanted(&self) -> KraftInput<'_> {
         KraftInput {
             replay: &self.log.replay,

@@ -30,8 +30,8 @@ const JMX_NOTE: &str = "\
 /// Returns a Prometheus rule file for the cluster. A comment at the top contains the scrape configuration
 /// that the rules require, with the nodes' metrics `ports`.
 pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String {
-    let is_online = manifest.method == Method::Online;
-    let runs_kraft_bridge = is_online || manifest.keeps_controllers;
+    let has_phases = manifest.method == Method::Online && !manifest.migrates_with_apache();
+    let runs_kraft_bridge = has_phases || manifest.keeps_controllers;
     let ends_on_kafka = !manifest.keeps_controllers;
     // The id becomes part of YAML and PromQL strings, and ZooKeeper allows any text.
     let cluster = manifest
@@ -60,11 +60,11 @@ pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String
         (true, "groups:\n"),
         (true, include_str!("controllers.yml")),
         (runs_kraft_bridge, include_str!("replicas.yml")),
-        (is_online, include_str!("migration.yml")),
+        (has_phases, include_str!("migration.yml")),
         (ends_on_kafka, include_str!("kafka.yml")),
     ];
     let text = included(parts).concat();
-    text.replace("UNLESS_ZOOKEEPER", if is_online { UNLESS_ZOOKEEPER } else { "" })
+    text.replace("UNLESS_ZOOKEEPER", if has_phases { UNLESS_ZOOKEEPER } else { "" })
         .replace("CONTROLLER_JOB", &format!("kafka-controllers-{cluster}"))
         .replace("BROKER_JOB", &format!("kafka-brokers-{cluster}"))
 }
@@ -115,6 +115,7 @@ mod tests {
             upgrade: crate::Upgrade::None,
             raises_protocol: false,
             upgrades_in_dual_write: false,
+            controller_kind: Default::default(),
             keeps_controllers,
             can_hand_over: false,
             has_dynamic_quorum: false,

@@ -65,7 +65,12 @@ pub(crate) fn missing_plugin_entries<'a>(
 /// Returns whether a file names a class that is not Kafka's, which may read keys of its own.
 pub(super) fn names_plugin(file: &Properties) -> bool {
     let mut classes = file.with_prefix("").flat_map(|(key, value)| named(key, value));
-    classes.any(|class| !is_jdk(&class) && table().all(|(known, ..)| known != class))
+    classes.any(|class| is_custom(&class))
+}
+
+/// Returns whether a class is neither Kafka's nor the JDK's.
+pub(crate) fn is_custom(class: &str) -> bool {
+    !is_jdk(class) && table().all(|(known, ..)| known != class)
 }
 
 fn is_jdk(class: &str) -> bool {

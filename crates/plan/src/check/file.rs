@@ -10,7 +10,7 @@ use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_protocol::NodeId;
 
-use crate::{Node, Plan, Stage};
+use crate::{Node, Plan, Program, Stage};
 
 /// The file of one node at one stage.
 pub(super) struct File<'a> {
@@ -93,7 +93,8 @@ impl<'a> File<'a> {
             stage,
             release,
             line: release.line(),
-            is_kraft_bridge: node.broker.is_none() && (!is_final || plan.manifest.keeps_controllers),
+            is_kraft_bridge: node.broker.is_none()
+                && plan.manifest.controller_program(stage) == Program::KraftBridge,
             is_local: false,
             original: None,
         };

@@ -12,6 +12,7 @@
 //! `migrate` and `prepare-broker`. The path of a finding about a key is `FILE: KEY`.
 
 pub(crate) mod addresses;
+mod apache;
 mod behaviour;
 pub(crate) mod classes;
 mod cluster;
@@ -48,6 +49,7 @@ use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+pub use self::apache::{rejected_topic_configs, takeover};
 pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;

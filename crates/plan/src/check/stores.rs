@@ -254,7 +254,7 @@ pub(super) fn references(
                 findings.push(at(Code::UnresolvedReference, problem).with_advice(
                     "a kraft-bridge controller cannot run that class, and would not start",
                     "in each file of this controller, set the value directly or use one of Kafka's own config providers; \
-                     or plan with --method offline and without --keep-controllers",
+                     or plan without --controllers and --keep-controllers",
                 ));
                 continue;
             }

@@ -51,27 +51,15 @@ pub struct Origin {
 
 impl<'a> Adoption<'a> {
     /// Takes the controller listener from the settings of a `node` that uses it.
-    ///
-    /// # Errors
-    ///
-    /// [`GenerateError`] if `plan` could not have generated that listener.
-    pub fn new(files: &'a [BrokerFile], node: Properties) -> Result<Adoption<'a>, GenerateError> {
+    pub fn new(files: &'a [BrokerFile], node: Properties) -> Adoption<'a> {
         let listener = Listener::from_file(&node);
-        if listener.protocol != "PLAINTEXT" && listener.user.is_empty() {
-            return Err(invalid(format!(
-                "{}: a plan can only adopt a controller listener with PLAINTEXT or with PLAIN credentials, which {} \
-                 does not have; restore the plan from a backup, or continue as in docs/manual-migration.md",
-                node.path().display(),
-                listener.name
-            )));
-        }
         let (files, controller_files) = files.iter().partition(|file| Mode::new(file.values()).is_broker);
-        Ok(Adoption {
+        Adoption {
             controller_files,
             files,
             node,
             listener,
-        })
+        }
     }
 
     /// Returns the configured addresses of the controllers, with their ids if the voters are static.
@@ -122,6 +110,20 @@ impl<'a> Adoption<'a> {
                     .entry(id)
                     .and_modify(|it| it.complete(&config))
                     .or_insert(config);
+            }
+        }
+    }
+
+    /// Takes the secrets that the running brokers have not reported from their files. On a listener that was set up by
+    /// hand, each can have its own.
+    pub fn complete_brokers(&self, cluster: &LegacyCluster, running: &mut BTreeMap<NodeId, RunningConfig>) {
+        for file in self
+            .files
+            .iter()
+            .filter(|file| file.uses_controllers() && self.listener.adopted.is_some())
+        {
+            if let Some(config) = file.id(cluster).ok().and_then(|id| running.get_mut(&id)) {
+                config.complete(&RunningConfig::from_file(file.values()));
             }
         }
     }

@@ -5,21 +5,17 @@ use std::fs;
 use std::path::{self, Path, PathBuf};
 
 use kraft_bridge_config::keys::{
-    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, BROKER_ID, NODE_ID,
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, BROKER_ID, NODE_ID, PRINCIPAL_BUILDER_CLASS,
     SASL_MECHANISM_INTER_BROKER_PROTOCOL,
 };
-use kraft_bridge_config::legacy::{
-    advertised_endpoints, jaas_file_credentials, listener_protocols, with_old_addresses,
-};
-use kraft_bridge_config::{
-    ConfigError, Properties, SaslMechanism, View, inter_broker_name, legacy_control_listener,
-};
+use kraft_bridge_config::legacy::{advertised_endpoints, listener_protocols, with_old_addresses};
+use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, View, inter_broker_name};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_files::PathError;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::{self, LegacyCluster};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{GenerateError, translate};
 use crate::check::{Mode, is_critical, warning_if};
@@ -40,8 +36,6 @@ pub struct BrokerFile {
     known_id: Option<NodeId>,
     /// The configuration with resolved references. Its values are compared, but never written.
     pub(super) resolved: Properties,
-    /// For the inter-broker and control plane listeners: the login module in the JAAS file, or why there is none.
-    pub(super) jaas_file_logins: BTreeMap<String, Result<Secret<String>, String>>,
 }
 
 /// A broker, with the settings that it runs with.
@@ -82,11 +76,6 @@ impl BrokerFile {
 
     pub(super) fn new(document: Document, jaas_file: Option<&Path>, view: &View) -> BrokerFile {
         let resolved = document.values().resolved(view).with_jaas_file(jaas_file);
-        let listeners = [inter_broker_name(&resolved), legacy_control_listener(&resolved)];
-        let logins = listeners.map(|listener| {
-            let login = jaas_file_credentials(&resolved, &listener, mechanism(&resolved));
-            (listener, login)
-        });
         BrokerFile {
             given: document.clone(),
             document,
@@ -94,7 +83,6 @@ impl BrokerFile {
             jaas_file: jaas_file.map(Path::to_owned),
             known_id: None,
             resolved,
-            jaas_file_logins: logins.into(),
         }
     }
 
@@ -244,6 +232,15 @@ impl BrokerFile {
 }
 
 impl Broker {
+    /// Returns the key and the class of a principal builder that is not Kafka's. That of all listeners is preferred.
+    pub(super) fn custom_principal_builder(&self) -> Option<(&str, &str)> {
+        let is_custom = |class: &str| !class.is_empty() && !class.starts_with("org.apache.kafka.");
+        let settings = self.written.with_prefix("");
+        settings
+            .filter(|(key, class)| key.ends_with(PRINCIPAL_BUILDER_CLASS) && is_custom(class))
+            .min_by_key(|(key, _)| key.len())
+    }
+
     pub(super) fn new(
         id: NodeId,
         file: BrokerFile,

@@ -7,10 +7,9 @@ use kraft_bridge_config::keys::{
     CONFIG_PROVIDERS, SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
     SSL_ENDPOINT_IDENTIFICATION_ALGORITHM,
 };
+use kraft_bridge_config::legacy::jaas_file_credentials;
 use kraft_bridge_config::providers::has_reference;
-use kraft_bridge_config::{
-    ClientConfig, Properties, SaslMechanism, legacy_control_listener, listener_prefix,
-};
+use kraft_bridge_config::{ClientConfig, Properties, legacy_control_listener, listener_prefix};
 use kraft_bridge_protocol::properties::list_elements;
 
 use super::broker::Broker;
@@ -66,16 +65,32 @@ pub(super) fn for_brokers(broker: &Broker, file: &Properties) -> Document {
 /// Returns client properties for the controller listener. `file` has the broker's settings.
 pub(super) fn for_controllers(broker: &Broker, file: &Properties, listener: &Listener) -> Document {
     let mut settings = Settings::new();
+    let adopted = listener
+        .adopted
+        .iter()
+        .flat_map(|it| &it.0)
+        .map(|(key, value)| (key.as_str(), value.as_str()));
+    let own = Properties::default().with_overrides(adopted.clone());
     if listener.uses_tls() {
         settings.extend(tls_settings(file, &broker.listener));
-        settings.retain(|key, _| !is_listed(&KEY_STORE_KEYS, key));
+        settings.extend(tls_settings(&own, &listener.name));
+        settings.retain(|key, _| listener.adopted.is_some() || !is_listed(&KEY_STORE_KEYS, key));
     }
     if listener.skips_host_names {
         settings.insert(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM.to_owned(), String::new());
     }
     if listener.uses_sasl() {
-        settings.insert(SASL_MECHANISM.to_owned(), SaslMechanism::Plain.name().to_owned());
-        settings.insert(SASL_JAAS_CONFIG.to_owned(), listener.login_module(""));
+        settings.insert(SASL_MECHANISM.to_owned(), listener.mechanism().to_owned());
+        if listener.user.is_empty() {
+            settings.extend(login_settings(
+                broker,
+                &file.with_overrides(adopted),
+                &listener.name,
+                listener.mechanism(),
+            ));
+        } else {
+            settings.insert(SASL_JAAS_CONFIG.to_owned(), listener.login_module(""));
+        }
     }
     client(broker, listener.protocol, &settings)
 }
@@ -90,8 +105,12 @@ pub fn take_trust(client: &mut Document, given: &Properties) {
     if !uses_tls(client.values()) || !uses_tls(given) {
         return;
     }
+    let has_key = |file: &Properties| file.keys().any(|key| is_listed(&KEY_STORE_KEYS, key));
+    let takes_key = has_key(client.values()) && has_key(given);
     let is_taken = |key: &str| {
-        is_tls_key(key) && !is_listed(&KEY_STORE_KEYS, key) && key != SSL_ENDPOINT_IDENTIFICATION_ALGORITHM
+        is_tls_key(key)
+            && (takes_key || !is_listed(&KEY_STORE_KEYS, key))
+            && key != SSL_ENDPOINT_IDENTIFICATION_ALGORITHM
     };
     let old = client.values().clone();
     client.remove(|key| is_taken(key) || key.starts_with(CONFIG_PROVIDERS));
@@ -128,16 +147,16 @@ pub(super) fn tls_settings(file: &Properties, listener: &str) -> Settings {
 
 /// Returns the settings with which a broker authenticates to `listener`, without prefixes.
 pub(super) fn sasl_settings(broker: &Broker, file: &Properties, listener: &str) -> Settings {
+    login_settings(broker, file, listener, broker.mechanism())
+}
+
+fn login_settings(broker: &Broker, file: &Properties, listener: &str, mechanism: &str) -> Settings {
+    let login = jaas_file_credentials(&broker.file.resolved, listener, mechanism).ok();
     let prefix = listener_prefix(listener);
-    let mechanism_prefix = format!("{prefix}{}.", broker.mechanism().to_lowercase());
+    let mechanism_prefix = format!("{prefix}{}.", mechanism.to_lowercase());
     let general = file.with_prefix("").chain(file.with_prefix(&prefix));
     let general = general.filter(|(key, _)| !MECHANISM_KEYS.contains(key));
-    let login = broker
-        .file
-        .jaas_file_logins
-        .get(listener)
-        .and_then(|login| login.as_ref().ok());
-    let login = login.map(|login| (SASL_JAAS_CONFIG, login.0.as_str()));
+    let login = login.as_ref().map(|login| (SASL_JAAS_CONFIG, login.0.as_str()));
     // Later values override earlier ones.
     let settings = general.chain(login).chain(file.with_prefix(&mechanism_prefix));
     owned(settings.filter(|(key, _)| key.starts_with("sasl.") && !is_listed(&LISTENER_SASL_KEYS, key)))
@@ -187,7 +206,7 @@ pub(super) fn provider_names(file: &Properties, added: &str) -> String {
     own.chain(list_elements(added)).unique().join(",")
 }
 
-fn owned<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Settings {
+pub(super) fn owned<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Settings {
     let mut owned = Settings::new();
     for (key, value) in settings {
         owned.insert(key.to_owned(), value.to_owned());

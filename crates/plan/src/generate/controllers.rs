@@ -12,12 +12,12 @@ use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 
 use super::broker::Broker;
-use super::{Context, clients};
+use super::{Context, apache, clients};
 use crate::check::addresses::{binds_all_interfaces, bound_address};
 use crate::check::classes::missing_plugin_entries;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
-use crate::{Node, Stage};
+use crate::{Node, Program, Stage};
 
 /// The keys for reading and writing ZooKeeper. One that ends in a dot is a prefix.
 const ZOOKEEPER_KEYS: [&str; 3] = ["authorizer.zookeeper.url", "password.encoder.", "zookeeper."];
@@ -46,13 +46,14 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
         }
     }
 
-    let runs_kafka = stage == Stage::Final && !context.options.keeps_controllers;
+    if context.manifest.migrates_with_apache() {
+        apache::add_settings(&mut document, broker, stage);
+    }
+    let runs_kafka = context.manifest.controller_program(stage) != Program::KraftBridge;
     context.shared.add_to(&mut document, node.id, runs_kafka);
     quorum.add_super_users(&mut document, broker);
     quorum.disable_unused_acls(&mut document);
-    if runs_kafka {
-        add_plugin_settings(&mut document, &file);
-    } else {
+    if !runs_kafka {
         let mut address = context.options.metrics;
         address.set_port(context.metrics_ports[&node.id]);
         document.heading("The status page and the metrics, without authentication");
@@ -63,8 +64,21 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
             "Only until the migration is finalized: the connections to ZooKeeper and to the brokers",
         );
         connect_to_zookeeper(&mut document, broker);
-        add_encoder_secrets(&mut document, context.brokers);
-        connect_to_brokers(&mut document, broker, &file);
+        if runs_kafka {
+            // Kafka has one password encoder, and rejects a control plane listener in KRaft mode.
+            connect_to_brokers(&mut document, broker, &broker.listener, &file);
+        } else {
+            add_encoder_secrets(&mut document, context.brokers);
+            connect_to_brokers(
+                &mut document,
+                broker,
+                &legacy_control_listener(&broker.resolved),
+                &file,
+            );
+        }
+    }
+    if runs_kafka {
+        add_plugin_settings(&mut document, &file);
     }
     clients::copy_providers(&mut document, &broker.written);
     document
@@ -161,8 +175,7 @@ fn add_encoder_secrets(document: &mut Document, brokers: &[Broker]) {
 
 /// Copies the settings with which a controller in ZooKeeper mode sends control requests. `file` has the
 /// broker's settings.
-fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Properties) {
-    let listener = legacy_control_listener(&broker.resolved);
+fn connect_to_brokers(document: &mut Document, broker: &Broker, listener: &str, file: &Properties) {
     let mut add_listener = |key, name: &str| {
         document.set(key, name);
         document.push(
@@ -173,11 +186,11 @@ fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Propertie
     };
     add_listener(INTER_BROKER_LISTENER_NAME, &broker.listener);
     if listener != broker.listener {
-        add_listener(CONTROL_PLANE_LISTENER_NAME, &listener);
+        add_listener(CONTROL_PLANE_LISTENER_NAME, listener);
     }
-    let (prefix, protocol) = (listener_prefix(&listener), broker.protocol(&listener));
+    let (prefix, protocol) = (listener_prefix(listener), broker.protocol(listener));
     if protocol.ends_with("SSL") {
-        for (key, value) in clients::tls_settings(file, &listener) {
+        for (key, value) in clients::tls_settings(file, listener) {
             if document.values().get(&key) != Some(&value) {
                 document.set(&format!("{prefix}{key}"), &value);
             }
@@ -185,7 +198,7 @@ fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Propertie
     }
     if protocol.starts_with("SASL") {
         document.set(SASL_MECHANISM_INTER_BROKER_PROTOCOL, broker.mechanism());
-        for (key, value) in clients::sasl_settings(broker, file, &listener) {
+        for (key, value) in clients::sasl_settings(broker, file, listener) {
             document.set(
                 &format!("{prefix}{}.{key}", broker.mechanism().to_lowercase()),
                 &value,

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use kraft_bridge_config::keys::{PRINCIPAL_BUILDER_CLASS, SASL_JAAS_CONFIG};
+use kraft_bridge_config::keys::SASL_JAAS_CONFIG;
+use kraft_bridge_config::legacy::jaas_file_credentials;
 use kraft_bridge_config::legacy_control_listener;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
@@ -39,8 +40,10 @@ pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Co
         findings.extend(required_files(node, broker, configs));
     }
     findings.extend(credentials);
-    findings.extend(unencrypted_password(first));
-    findings.extend(generator.brokers.iter().find_map(custom_principal_builder));
+    findings.extend(unencrypted_password(first).filter(|_| context.quorum.listener.adopted.is_none()));
+    if !context.manifest.migrates_with_apache() {
+        findings.extend(generator.brokers.iter().find_map(custom_principal_builder));
+    }
     let unknown: Vec<NodeId> = context.releases.unknown().collect();
     if !unknown.is_empty() {
         let (ids, oldest) = (short_list(unknown), context.releases.oldest());
@@ -55,7 +58,7 @@ fn missing_credentials(broker: &Broker, listener: &str) -> Option<Finding> {
     if has_credentials || !broker.protocol(listener).starts_with("SASL") {
         return None;
     }
-    let cause = broker.file.jaas_file_logins.get(listener)?.as_ref().err()?;
+    let cause = jaas_file_credentials(&broker.file.resolved, listener, broker.mechanism()).err()?;
     let problem = format!(
         "listener {listener} has no {SASL_JAAS_CONFIG} for {}, and {cause}",
         broker.mechanism()
@@ -74,10 +77,7 @@ fn unencrypted_password(broker: &Broker) -> Option<Finding> {
 }
 
 fn custom_principal_builder(broker: &Broker) -> Option<Finding> {
-    let is_custom = |class: &str| !class.is_empty() && !class.starts_with("org.apache.kafka.");
-    let mut settings = broker.written.with_prefix("");
-    let (key, class) =
-        settings.find(|(key, class)| key.ends_with(PRINCIPAL_BUILDER_CLASS) && is_custom(class))?;
+    let (key, class) = broker.custom_principal_builder()?;
     Some(Code::PrincipalBuilderNotCopied.at_file(broker.file.path(), format!("{key} is {class}")))
 }
 

@@ -8,6 +8,7 @@
 //! `docs/convert-configuration.md` lists the changes.
 
 mod adopt;
+mod apache;
 mod broker;
 mod clients;
 mod controllers;
@@ -55,7 +56,7 @@ pub use self::releases::{MIGRATION_MIN, ReportedVersions};
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
-use crate::{Cost, Manifest, Method, Node, RunningConfig, Stage, lists};
+use crate::{ControllerKind, Cost, Manifest, Method, Node, RunningConfig, Stage, lists};
 
 /// The default of [`Options::controller_log_dir`].
 pub const DEFAULT_CONTROLLER_LOG_DIR: &str = "/var/lib/kafka-controller";
@@ -73,6 +74,8 @@ pub struct Options {
     pub release: Release,
     /// True if the cluster ends with its voters in the metadata log (KIP-853).
     pub has_dynamic_quorum: bool,
+    /// The controllers of an online migration; `None` to choose them by the plugins.
+    pub controller_kind: Option<ControllerKind>,
     /// True if the cluster ends on kraft-bridge controllers.
     pub keeps_controllers: bool,
     /// See [`Manifest::can_hand_over`].
@@ -106,6 +109,8 @@ pub struct Generated {
     pub cost: Cost,
     /// The time at which the brokers reach the target release; `None` for an offline migration.
     pub order: Option<Order>,
+    /// The setting for which Apache Kafka's controllers were chosen; `None` if the operator chose them, or they are not used.
+    pub required_plugin: Option<String>,
     /// Problems that do not prevent generating the files.
     pub findings: Vec<Finding>,
 }
@@ -216,9 +221,12 @@ impl<'a> Generator<'a> {
         reported: &BTreeMap<NodeId, ReportedVersions>,
         random: [u8; 32],
     ) -> Result<Generated, GenerateError> {
-        let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
-        let quorum = Quorum::new(self, options, Listener::new(&self.brokers, random), &[]);
-        Ok(self.with_cost(self.build(options, releases, quorum)?))
+        let generated = apache::choose(options, |options| {
+            let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
+            let quorum = Quorum::new(self, options, Listener::new(&self.brokers, random), &[]);
+            self.build(options, releases, quorum)
+        })?;
+        Ok(self.with_cost(generated))
     }
 
     /// Generates everything but the cost, which takes a pass over all partitions.
@@ -229,6 +237,7 @@ impl<'a> Generator<'a> {
         quorum: Quorum,
     ) -> Result<Generated, GenerateError> {
         self.check(options)?;
+        apache::check(options)?;
         self.brokers.iter().try_for_each(Broker::require_log_dirs)?;
         let order = self.order(options, &releases);
         let manifest = self.manifest(options, &releases, &quorum, order.as_ref())?;
@@ -273,6 +282,7 @@ impl<'a> Generator<'a> {
                 .map(|broker| (broker.id, broker.file.given.clone()))
                 .collect(),
             cost: Cost::default(),
+            required_plugin: None,
             order,
             metrics_ports: context.metrics_ports,
             manifest: context.manifest,
@@ -388,6 +398,7 @@ impl<'a> Generator<'a> {
             upgrade: releases.upgrade,
             raises_protocol: releases.raises_protocol,
             upgrades_in_dual_write: matches!(order, Some(Order::SameRelease | Order::InDualWrite)),
+            controller_kind: options.controller_kind.unwrap_or_default(),
             keeps_controllers: options.keeps_controllers,
             can_hand_over: options.can_hand_over,
             has_dynamic_quorum: options.has_dynamic_quorum,

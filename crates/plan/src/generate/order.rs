@@ -11,6 +11,7 @@ use super::broker::Broker;
 use super::releases::{BRIDGE, Releases};
 use super::translate::MESSAGE_FORMAT;
 use super::{Generator, Options};
+use crate::check::rejected_topic_configs;
 use crate::{Method, Upgrade};
 
 /// The source and target releases whose mixed cluster and rollback are tested with real brokers.
@@ -62,7 +63,8 @@ impl Generator<'_> {
         Some(match untested {
             _ if migrating.iter().all(|line| *line == target.line()) => Order::SameRelease,
             _ if options.upgrades_after_finalize => Order::AfterFinalize("that order was chosen".to_owned()),
-            Some((major, minor)) => Order::AfterFinalize(format!(
+            _ if options.migrates_with_apache() && !rejected_topic_configs(self.cluster, target).is_empty() => Order::AfterFinalize("it rejects topic configs that this cluster uses, and that controllers of Kafka 3.9 accept".to_owned()),
+Some((major, minor)) => Order::AfterFinalize(format!(
                 "a rollback from Kafka {target} to {major}.{minor} is not tested"
             )),
             None => self

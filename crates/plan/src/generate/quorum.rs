@@ -1,8 +1,10 @@
 //! The controller listener: its addresses, its security and the principals that need full access.
 //!
-//! A secured listener always uses PLAIN with generated credentials. SCRAM credentials are in the metadata log,
+//! A new secured listener always uses PLAIN with generated credentials. SCRAM credentials are in the metadata log,
 //! which controllers can read only after they have authenticated to each other. The other mechanisms need
 //! principals that are issued outside Kafka, and that the configuration files do not reveal.
+
+use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
@@ -16,7 +18,7 @@ use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyClu
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::broker::Broker;
-use super::original::controller_listeners;
+use super::original::{controller_listeners, is_quorum_key};
 use super::{Generator, Options, clients};
 use crate::check::addresses::protocol;
 use crate::document::Document;
@@ -35,6 +37,8 @@ pub(super) struct Listener {
     /// Empty if an existing listener does not use PLAIN.
     pub(super) user: String,
     password: Secret<String>,
+    /// A node's keys for a secured listener that was set up by hand; `None` for any other.
+    pub(super) adopted: Option<Secret<BTreeMap<String, String>>>,
     /// True if the operator has accepted that the certificates do not name the controllers.
     pub(super) skips_host_names: bool,
 }
@@ -56,6 +60,7 @@ impl Listener {
         let (name, password) = random.split_at(8);
         Listener {
             name: unused_listener_name(brokers),
+            adopted: None,
             skips_host_names: false,
             protocol: match brokers[0].protocol(&brokers[0].listener) {
                 "PLAINTEXT" if !has_authorizer(brokers) => "PLAINTEXT",
@@ -79,12 +84,25 @@ impl Listener {
                 .and_then(|text| login_module_option(text, key))
                 .unwrap_or_default()
         };
+        let (protocol, user) = (protocol(file, &name), option("username"));
+        let own = file.with_prefix("").filter(|(key, _)| is_quorum_key(file, key));
         Listener {
-            protocol: protocol(file, &name),
+            protocol,
             skips_host_names: false,
-            user: option("username"),
+            adopted: (protocol != "PLAINTEXT" && !user.starts_with(USER_PREFIX))
+                .then(|| Secret(clients::owned(own))),
+            user,
             password: Secret(option("password")),
             name,
+        }
+    }
+
+    pub(super) fn mechanism(&self) -> &str {
+        match &self.adopted {
+            Some(Secret(settings)) => settings
+                .get(SASL_MECHANISM_CONTROLLER_PROTOCOL)
+                .map_or(SaslMechanism::DEFAULT.name(), String::as_str),
+            None => SaslMechanism::Plain.name(),
         }
     }
 
@@ -182,6 +200,15 @@ impl Quorum {
         if self.listener.skips_host_names {
             document.set(&self.listener.host_name_key(), "");
         }
+        if let Some(Secret(settings)) = &self.listener.adopted {
+            for (key, value) in settings {
+                // The node has its own stores.
+                if document.values().get(key).is_none() {
+                    document.set(key, value);
+                }
+            }
+            return;
+        }
         if !self.listener.uses_sasl() {
             return;
         }
@@ -191,11 +218,11 @@ impl Quorum {
         document.set(&key, &self.listener.login_module(&accepted));
     }
 
-    /// Enables PLAIN on a controller's listener, whatever `sasl.enabled.mechanisms` is.
+    /// Enables the mechanism on a controller's listener, whatever `sasl.enabled.mechanisms` is.
     pub(super) fn accept_credentials(&self, document: &mut Document) {
         if self.listener.uses_sasl() {
             let key = format!("{}sasl.enabled.mechanisms", listener_prefix(&self.listener.name));
-            document.set(&key, SaslMechanism::Plain.name());
+            document.set(&key, self.listener.mechanism());
         }
     }
 

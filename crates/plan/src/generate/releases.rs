@@ -64,7 +64,7 @@ impl Releases {
         let releases: BTreeMap<_, _> = brokers.iter().map(release).collect();
         let is_online = options.method == Method::Online;
         let releases = Releases {
-            migration: migration_protocol(brokers, &releases).unwrap_or(BRIDGE.into()),
+            migration: migration_protocol(brokers, &releases, options).unwrap_or(BRIDGE.into()),
             brokers: releases,
             upgrade: Upgrade::None,
             raises_protocol: false,
@@ -192,13 +192,18 @@ pub(super) fn configured_protocol(file: &Properties) -> Option<KafkaVersion> {
 fn migration_protocol(
     brokers: &[Broker],
     releases: &BTreeMap<NodeId, BrokerRelease>,
+    options: &Options,
 ) -> Option<KafkaVersion> {
     let oldest = releases.values().map(|release| release.earliest).min()?;
     let current = releases
         .values()
         .map(|release| release.protocol.first_of_line())
         .max()?;
-    let lowest = lowest_protocol(brokers.iter().map(|broker| &broker.resolved), oldest);
+    let mut lowest = lowest_protocol(brokers.iter().map(|broker| &broker.resolved), oldest);
+    if options.migrates_with_apache() {
+        // Their metadata version must equal the protocol version, and an earlier one has no atomic copy.
+        lowest = lowest.max(MIGRATION_MIN.first_of_line());
+    }
     [current, oldest.first_of_line()]
         .into_iter()
         .find(|protocol| (lowest.max(current)..=oldest).contains(protocol))

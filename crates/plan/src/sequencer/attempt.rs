@@ -8,7 +8,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use super::journal::Order;
 use super::step::{Group, Step};
 use super::table::Condition;
-use super::{Action, Launch, Operation, Task};
+use super::{Action, Launch, Operation, Task, apache};
 use crate::{Manifest, Method, Program, Stage};
 
 pub(super) const FINALIZE: Step = Step::Cluster(Operation::Finalize);
@@ -44,6 +44,7 @@ impl Attempt {
 
     /// Notes that an action of `step`, which is not a check, is about to run.
     pub(super) fn execute(&mut self, manifest: &Manifest, step: Step, action: &Action, time: Timestamp) {
+        self.is_past_rollback |= step == apache::FINALIZE && matches!(action, Action::Start(_));
         match action {
             Action::Cluster(Operation::Finalize) => self.has_requested_finalize = true,
             Action::Stop(nodes) => {
@@ -93,7 +94,7 @@ impl Attempt {
         match step {
             Step::StopBrokers => self.is_in_outage = true,
             Step::StartBrokers(_) => (self.is_in_outage, self.is_start_in_doubt) = (false, false),
-            Step::Cluster(Operation::Rollback) => {
+            Step::Cluster(Operation::Rollback) | apache::RELEASE => {
                 (self.has_migration_brokers, self.has_requested_finalize) = (false, false)
             }
             Step::Await(Condition::Leaders) => {

@@ -8,6 +8,7 @@ use super::drift::Drift;
 use super::history::{History, Process};
 use super::journal::Event;
 use super::step::{Group, Setup, Step};
+use super::table::Condition;
 use super::{Entry, Goal, Launch, Observation, Operation, Rejection, Task};
 use crate::{Manifest, Method, Node, Stage};
 
@@ -68,7 +69,7 @@ impl Drift<'_> {
             (Method::Offline, Phase::Finalized) => seen.zookeeper_brokers.iter().flatten().next().is_none(),
             (Method::Offline, _) => false,
             // Apache Kafka's controllers follow the brokers' upgrade. Earlier ones belong to its own migration.
-            _ if self.has_apache_controller() => {
+            _ if self.is_past_last_restart() => {
                 phase == Phase::Finalized
                     && (brokers.len() == 0
                         || brokers.any(|broker| self.runs_target_release(broker) != Some(false)))
@@ -79,6 +80,13 @@ impl Drift<'_> {
         (is_possible && is_same_cluster && self.history.revert.is_none()).then_some(phase)
     }
 
+    fn are_controllers_final(&self) -> bool {
+        self.manifest
+            .controllers()
+            .filter_map(|node| self.setup(node))
+            .all(|setup| setup == Setup::FINAL)
+    }
+
     /// Returns the launch that the phase implies for a node that does not show its own.
     fn presumed(&self, node: &Node, phase: Phase, is_behind: bool) -> Option<Launch> {
         let (manifest, recorded) = (self.manifest, self.history.launches.get(&node.id));
@@ -86,8 +94,16 @@ impl Drift<'_> {
             return None;
         }
         let setup = match (manifest.method, phase) {
-            (Method::Offline, _) if node.broker.is_none() => Setup::final_controller(manifest),
-            (Method::Online, _) if node.broker.is_none() => Setup::MIGRATION_CONTROLLER,
+            (Method::Offline, _) if node.broker.is_none() => Setup::controller(manifest, Stage::Final),
+            // Kafka 3.9 could not start on the log if the features have been raised.
+            (_, Phase::Finalized)
+                if node.broker.is_none()
+                    && manifest.migrates_with_apache()
+                    && self.are_controllers_final() =>
+            {
+                Setup::FINAL
+            }
+            (Method::Online, _) if node.broker.is_none() => Setup::controller(manifest, Stage::Migration),
             // The remaining steps start it.
             (Method::Offline, _) if self.history.process(node.id) != Process::Ready => return None,
             (Method::Offline, _) => Setup::FINAL,
@@ -100,7 +116,7 @@ impl Drift<'_> {
             {
                 return None;
             }
-            _ if self.has_apache_controller() => Setup::FINAL,
+            _ if self.is_past_last_restart() => Setup::FINAL,
             // A rollback from this stage includes the steps for the earlier one.
             (_, Phase::DualWrite | Phase::Finalized) => {
                 Setup::online_broker(manifest, manifest.kraft_stage())
@@ -164,15 +180,18 @@ impl History {
             _ if self.goal() != Goal::Migrate => return None,
             (Method::Offline, _) => Step::Run(Task::CheckPrepared, Group::Brokers),
             (_, Phase::Finalized) if are_at(Group::Controllers, Stage::Final) => {
-                Step::RestartControllers(Setup::final_controller(manifest))
+                Step::RestartControllers(Setup::controller(manifest, Stage::Final))
             }
+            (_, Phase::Finalized) if manifest.migrates_with_apache() => Step::Await(Condition::Finalized),
             (_, Phase::Finalized) => FINALIZE,
             (_, Phase::DualWrite) if are_at(Group::Brokers, manifest.kraft_stage()) => {
                 restart(manifest.kraft_stage())
             }
             (_, Phase::DualWrite) => restart(Stage::Migration),
-            _ if self.attempt.has_migration_brokers => Step::Cluster(Operation::VerifyMetadata),
-            _ => Step::StartControllers(Setup::MIGRATION_CONTROLLER),
+            _ if self.attempt.has_migration_brokers && !manifest.migrates_with_apache() => {
+                Step::Cluster(Operation::VerifyMetadata)
+            }
+            _ => Step::StartControllers(Setup::controller(manifest, Stage::Migration)),
         })
     }
 

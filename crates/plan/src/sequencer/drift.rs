@@ -54,17 +54,18 @@ impl Drift<'_> {
     }
 
     fn controller_setup(&self, node: NodeId, is_finalized: bool) -> Option<Setup> {
-        let is_kraft_bridge = self
-            .observation
-            .controllers
-            .as_ref()?
-            .get(&node)?
-            .is_kraft_bridge?;
-        let last = Setup::final_controller(self.manifest);
-        match (is_kraft_bridge, self.manifest.keeps_controllers) {
+        let (manifest, state) = (self.manifest, self.observation.controllers.as_ref()?.get(&node)?);
+        let apache = state.apache.filter(|_| manifest.method == Method::Online);
+        if let Some(setup) = apache.and_then(|process| self.apache_setup(node, process)) {
+            return Some(setup);
+        }
+        let last = Setup::controller(self.manifest, Stage::Final);
+        match (state.is_kraft_bridge?, self.manifest.keeps_controllers) {
             (false, false) if is_finalized => Some(last),
             (true, true) if self.history.has_launch(node, last) => Some(last),
-            (true, _) if self.manifest.method == Method::Online => Some(Setup::MIGRATION_CONTROLLER),
+            (true, _) if self.manifest.method == Method::Online => {
+                Some(Setup::new(Program::KraftBridge, Stage::Migration))
+            }
             _ => None,
         }
     }
@@ -94,7 +95,7 @@ impl Drift<'_> {
     /// Returns true if a broker in KRaft mode has had its last restart. In doubt, it restarts again.
     fn is_final(&self, node: NodeId, broker: &LiveBroker) -> bool {
         self.runs_target_release(broker)
-            .unwrap_or_else(|| self.history.has_launch(node, Setup::FINAL) || self.has_apache_controller())
+            .unwrap_or_else(|| self.history.has_launch(node, Setup::FINAL) || self.is_past_last_restart())
     }
 
     /// Returns whether a broker of an online migration runs the target release; `None` if that is unknown.
@@ -113,8 +114,10 @@ impl Drift<'_> {
         (old < new).then_some(running >= new)
     }
 
-    pub(super) fn has_apache_controller(&self) -> bool {
+    /// Returns true if Apache Kafka has replaced a kraft-bridge controller, which follows the last restart of the brokers.
+    pub(super) fn is_past_last_restart(&self) -> bool {
         let mut controllers = self.observation.controllers.iter().flatten();
-        controllers.any(|(_, state)| state.is_kraft_bridge == Some(false))
+        !self.manifest.migrates_with_apache()
+            && controllers.any(|(_, state)| state.apache.is_some_and(|it| !it.is_migrating))
     }
 }

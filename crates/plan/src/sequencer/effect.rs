@@ -55,6 +55,8 @@ pub enum Input {
     Reordered(Vec<Vec<NodeId>>),
     /// The result of a check that has found these brokers about to delete data. The text completes "broker 1 started".
     Harmful(Vec<NodeId>, &'static str),
+    /// The result of a check that has found differences between ZooKeeper and the log of Apache Kafka's controllers.
+    Diverged(String),
     /// The result of a check that the operator has interrupted, or whose findings require a decision.
     Paused,
     /// The result of [`Effect::Confirm`].
@@ -107,8 +109,10 @@ pub enum Check {
     Replicas(Vec<NodeId>),
     /// No election of these brokers, which may not have caught up yet, would spread a loss.
     LogStarts(Vec<NodeId>),
-    /// The controllers' metrics are being collected before the takeover.
-    Monitoring,
+    /// The controllers are ready for the takeover, which the next restart begins.
+    Takeover,
+    /// Apache controllers: ZooKeeper matches the metadata log, and the target release accepts the topic configs.
+    Parity,
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
     /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.

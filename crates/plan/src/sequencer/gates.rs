@@ -8,7 +8,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, grouped, short_list};
 
 use super::situation::Situation;
-use super::{ControllerState, Scope};
+use super::{ControllerState, MigrationState, Scope};
 use crate::{Program, Stage};
 
 /// A value, or the reason to wait for it.
@@ -156,11 +156,13 @@ impl<'a> Situation<'a> {
         })
     }
 
+    pub(super) fn migration(&self) -> Gate<&'a MigrationState> {
+        let migration = self.observation.migration.as_ref();
+        migration.ok_or_else(|| self.missing("the status of the migration is unknown"))
+    }
+
     pub(super) fn has_parity(&self) -> Gate {
-        let Some(migration) = &self.observation.migration else {
-            return Err(self.missing("the result of the parity check is unknown"));
-        };
-        match &migration.parity_problem {
+        match &self.migration()?.parity_problem {
             Some(problem) => Err(Wait::new(format!("parity is not confirmed: {problem}"))),
             None => Ok(()),
         }

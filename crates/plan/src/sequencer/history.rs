@@ -12,7 +12,7 @@ use super::journal::{Event, Order};
 use super::procedure::Procedure;
 use super::revert::Revert;
 use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
-use super::{Action, Entry, Goal, Launch, Rejection, Task};
+use super::{Action, Entry, Goal, Launch, Rejection, Task, apache};
 use crate::{Manifest, Method, Stage};
 
 /// The last known state of a node's process.
@@ -42,6 +42,8 @@ pub(super) struct History {
     repairs: Vec<Step>,
     /// The nodes that run with other addresses of the controllers than the plan has, in ascending order.
     pub(super) outdated: Vec<NodeId>,
+    /// The controller that this run has yet to restart with the same setup.
+    pub(super) stuck: Option<NodeId>,
     /// The end and the batch of the last restart, if that was of half of the brokers. No batch of several is larger.
     pub(super) restarted_half: Option<(Timestamp, Vec<NodeId>)>,
     /// The nodes that were started after the confirmation of the hand-over.
@@ -73,6 +75,7 @@ impl History {
             suspended: None,
             repairs: Vec::new(),
             outdated: Vec::new(),
+            stuck: None,
             restarted_half: None,
             handed_over: BTreeSet::new(),
             attempt: Attempt::default(),
@@ -95,6 +98,7 @@ impl History {
     /// Drops what a run leaves behind without effect: its repairs, and a goal that has changed nothing.
     fn end_run(&mut self) {
         self.repairs.clear();
+        self.stuck = None;
         self.drop_void_revert();
         if let Some((migration, is_in_doubt)) = self.suspended.take() {
             self.migration = migration;
@@ -271,6 +275,7 @@ impl History {
                 self.observe(manifest, *phase, running);
                 reached.iter().for_each(|step| self.migration.skip_through(*step));
             }
+            Event::Stuck { node } => self.stuck = Some(*node),
             Event::Changed { running } => self.adopt(manifest, running),
             Event::Suspected { nodes, written } => self.suspect(manifest, nodes, written),
             Event::Replanned { steps } => self.migration = Procedure::new(Goal::RollBack, steps.clone()),
@@ -293,15 +298,15 @@ impl History {
             Event::Executing { action } => matches!(action, Action::Start(_) | Action::Run(..)),
             other => matches!(other, Event::Succeeded | Event::Finished { .. }),
         };
-        is_change && !self.is_repairing()
+        is_change && !self.is_repairing() && self.step() != Some(apache::CHECK_RELEASE)
     }
 
     fn suspect(&mut self, manifest: &Manifest, nodes: &[NodeId], written: &[NodeId]) {
         self.attempt.handled.extend(nodes);
         self.attempt.written.extend(written);
         let controller = match manifest.method {
-            Method::Offline => Setup::final_controller(manifest),
-            Method::Online => Setup::MIGRATION_CONTROLLER,
+            Method::Offline => Setup::controller(manifest, Stage::Final),
+            Method::Online => Setup::controller(manifest, Stage::Migration),
         };
         for &node in nodes {
             self.launches.entry(node).or_insert(controller.launch(node));
@@ -388,6 +393,7 @@ impl History {
                 for launch in launches {
                     self.set(&[launch.node], Process::Starting { since, has_failed });
                     self.launches.insert(launch.node, *launch);
+                    self.stuck.take_if(|node| *node == launch.node);
                     self.outdated.retain(|node| *node != launch.node);
                     if self.migration.has_confirmed_hand_over() {
                         self.handed_over.insert(launch.node);
@@ -397,7 +403,12 @@ impl History {
             Action::Run(..) | Action::Cluster(_) => {}
         }
         // Unless finalizing took effect, a resumed run repeats the checks and the confirmation.
-        if step != FINALIZE && !self.is_repairing() {
+        let has_begun = match step {
+            FINALIZE => false,
+            apache::FINALIZE => self.attempt.is_past_rollback,
+            _ => !self.is_repairing(),
+        };
+        if has_begun {
             self.procedure_mut().enter();
         }
     }

@@ -73,6 +73,8 @@ pub(super) enum Event {
         nodes: Vec<NodeId>,
         written: Vec<NodeId>,
     },
+    /// This run restarts an Apache Kafka controller that has not done its work.
+    Stuck { node: NodeId },
     /// The rollback starts over with these steps.
     Replanned { steps: Vec<Step> },
     /// This run takes these steps before the next one.

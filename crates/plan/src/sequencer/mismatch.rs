@@ -103,8 +103,8 @@ impl Situation<'_> {
         let (phase, attempt) = (self.observation.phase?, &self.history.attempt);
         let problem = |fix| format!("the phase is {phase}, but the journal does not show that; {fix}");
         let fix = "run the command again to continue from there. If this error remains, the migration was started \
-                   with another method or with Apache Kafka's controllers: complete it as it was started. Once it is \
-                   finalized, `kraft-bridge plan` adopts it with the brokers' release as --release-version";
+                   with another method or with Apache Kafka's controllers: to adopt it, run `kraft-bridge plan` with \
+                   the nodes' current files and a new --output";
         match phase {
             Phase::Finalized if self.observation.zookeeper_controller.is_some() && !attempt.is_in_outage => {
                 Some(Mismatch::Other(TWO_CONTROLLERS.to_owned(), None))

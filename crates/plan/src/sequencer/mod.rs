@@ -14,6 +14,7 @@
 //! the nodes that have fallen behind before it takes its next step.
 
 mod action;
+mod apache;
 mod attempt;
 mod batch;
 mod catch_up;
@@ -58,8 +59,8 @@ pub use effect::{Check, Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
 pub use observation::{
-    ControllerState, MigrationState, NodeState, NodeStates, Observation, ProcessReport, ProcessReports,
-    Scope, StartReport,
+    ApacheProcess, ControllerState, MigrationState, NodeState, NodeStates, Observation, ProcessReport,
+    ProcessReports, Scope, StartReport,
 };
 pub use pace::Pace;
 pub use programs::Programs;

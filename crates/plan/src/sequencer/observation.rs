@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, Phase};
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::{NodeId, Offset};
 use serde::{Deserialize, Serialize};
 
 /// The parts of the cluster to read.
@@ -51,7 +52,7 @@ pub struct Observation {
     pub health: Option<ClusterHealth>,
     /// The voters according to the quorum leader; `None` if no leader responded.
     pub controllers: Option<BTreeMap<NodeId, ControllerState>>,
-    /// The online migration, if the leader is a kraft-bridge controller.
+    /// The online migration. With Apache Kafka's controllers, this needs a plan, and ends with the finalization.
     pub migration: Option<MigrationState>,
     /// The reasons why parts of this observation are missing.
     pub problems: Vec<String>,
@@ -166,6 +167,18 @@ pub struct ControllerState {
     pub is_caught_up: bool,
     /// True if it runs kraft-bridge, false for Apache Kafka, and `None` if it did not respond.
     pub is_kraft_bridge: Option<bool>,
+    /// `None` unless it has responded, and runs Apache Kafka.
+    #[serde(skip)]
+    pub apache: Option<ApacheProcess>,
+}
+
+/// An Apache Kafka controller according to its ApiVersions response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ApacheProcess {
+    /// True if it has `zookeeper.metadata.migration.enable=true`.
+    pub is_migrating: bool,
+    /// Its release; `None` if it reports no `metadata.version`.
+    pub release: Option<Release>,
 }
 
 /// An online migration according to the active controller.
@@ -180,6 +193,12 @@ pub struct MigrationState {
     pub blockers: Vec<String>,
     /// The blockers of `rollback`.
     pub rollback_blockers: Vec<String>,
+    /// True if `parity_problem` only shows whether the active controller writes to ZooKeeper.
+    #[serde(skip)]
+    pub needs_comparison: bool,
+    /// The Apache Kafka controller that has not registered or is not writing, with the offset that ZooKeeper has.
+    #[serde(skip)]
+    pub stuck: Option<(NodeId, Offset)>,
 }
 
 #[cfg(test)]

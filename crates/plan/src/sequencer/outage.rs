@@ -9,9 +9,9 @@ use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
 use super::step::{Group, PREPARE_VOTERS, Setup, combined_nodes_needed};
-use super::{Action, Launch, Task};
+use super::{Action, Launch, Task, apache};
 use crate::restart::recovery_order;
-use crate::{Manifest, Stage};
+use crate::{Manifest, Method, Stage};
 
 impl Situation<'_> {
     pub(super) fn stop_brokers(&self) -> Gate<Decision> {
@@ -72,10 +72,18 @@ impl Situation<'_> {
     pub(super) fn stop_controllers(&self) -> Gate<Decision> {
         let mut controllers = Group::Controllers.ids(self.manifest);
         controllers.retain(|node| self.history.may_have_run(*node));
-        if let Some(stop) = self.stop_together(&controllers) {
-            return Ok(Decision::Execute(stop, Vec::new()));
+        // An Apache Kafka leader is last: it can still update the brokers, and no successor can finalize.
+        let is_last = |id: &NodeId| {
+            self.history.remaining().contains(&apache::RELEASE)
+                && self.controller(*id).is_some_and(|it| it.is_leader)
+        };
+        let (leader, others): (Vec<_>, Vec<_>) = controllers.into_iter().partition(is_last);
+        for batch in [others, leader] {
+            if let Some(stop) = self.stop_together(&batch) {
+                return Ok(Decision::Execute(stop, Vec::new()));
+            }
+            self.are_closed("controller", &batch)?;
         }
-        self.are_closed("controller", &controllers)?;
         Ok(Decision::Finish)
     }
 
@@ -155,12 +163,20 @@ impl Situation<'_> {
                 .is_some_and(|launch| launch.stage != Stage::Original)
         };
         let nodes = select(&group.ids(self.manifest), has_run);
+        // A controller that was found without the migration flag must not return without it.
+        let launch = |node| {
+            if self.manifest.method == Method::Online && !self.history.is_past_rollback() {
+                Setup::controller(self.manifest, Stage::Migration).launch(node)
+            } else {
+                launches[&node]
+            }
+        };
         let batches = match group {
             Group::Brokers => self.batches(),
             _ => std::slice::from_ref(&nodes),
         };
         for batch in batches.iter().map(|batch| select(batch, has_run)) {
-            if let Some(decision) = self.start_together("node", &batch, &|node| launches[&node])? {
+            if let Some(decision) = self.start_together("node", &batch, &launch)? {
                 return Ok(decision);
             }
             if group == Group::Brokers {

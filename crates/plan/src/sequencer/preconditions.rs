@@ -7,7 +7,7 @@ use super::gates::select;
 use super::history::Process;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step};
-use super::{Action, Check, Goal, Launch, Operation, Task};
+use super::{Action, Check, Goal, Launch, Operation, Task, apache};
 use crate::restart::RestartPoint;
 use crate::{Method, Stage};
 
@@ -40,6 +40,15 @@ impl Situation<'_> {
         !self.is_rollback()
             && self.history.step() == Some(Step::RestartBrokers(setup))
             && others.all(|it| self.is_restarted(it.id, setup))
+    }
+
+    /// Returns true if the run itself must establish parity before this stop.
+    fn relies_on_parity(&self, stopped: &[NodeId]) -> bool {
+        self.needs_comparison()
+            && self.policy.requires_parity
+            && !self.history.is_past_rollback()
+            && matches!(self.history.step(), Some(Step::RestartBrokers(_)))
+            && !stopped.iter().all(|&id| self.is_down(id))
     }
 
     /// Returns the running brokers that were started with the target release.
@@ -85,6 +94,9 @@ impl Situation<'_> {
         let is_exposed = match (self.history.goal(), self.history.step()?, action) {
             (Goal::Revert(_), Step::StopBrokers, _) => return Some(RestartPoint::RevertStop),
             (_, _, Action::Cluster(Operation::Finalize)) => !self.manifest.upgrades_in_dual_write,
+            (_, apache::FINALIZE, Action::Stop(_)) => {
+                !self.manifest.upgrades_in_dual_write && !self.history.is_past_rollback()
+            }
             // If the only voter has failed in the hand-over, the check cannot pass until it is back.
             (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(stopped)) => {
                 !self.history.procedure().has_confirmed_hand_over()
@@ -106,7 +118,8 @@ impl Situation<'_> {
             Action::Start(launches) if self.is_first_upgrade(launches) => Some(Check::TopicConfigs {
                 with_batches: !run.has_checked_brokers,
             }),
-            Action::Stop(stopped) if self.precedes_takeover(stopped) => Some(Check::Monitoring),
+            Action::Stop(stopped) if self.relies_on_parity(stopped) => Some(Check::Parity),
+            Action::Stop(stopped) if self.precedes_takeover(stopped) => Some(Check::Takeover),
             _ if self.history.procedure().has_confirmed_hand_over() => None,
             _ if self.manifest.method == Method::Online || self.history.is_repairing() => None,
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {

@@ -107,7 +107,7 @@ impl Procedure {
         let mut changes = (1..).zip(steps).filter(|(_, step)| !step.is_check());
         let mut end: usize = 0;
         for change in begun.iter().filter(|step| !step.is_check()) {
-            (end, _) = changes.next().filter(|(_, step)| *step == change)?;
+            (end, _) = changes.next().filter(|(_, step)| step.is_like(*change))?;
         }
         if self.is_changing {
             return Some(end - 1);
@@ -134,7 +134,7 @@ impl Procedure {
         if let Some(index) = self
             .steps
             .iter()
-            .position(|step| *step == last)
+            .position(|step| step.is_like(last))
             .filter(|index| *index >= self.resume_at)
         {
             self.next = index + 1;

@@ -28,6 +28,8 @@ pub enum Remedy {
     AcceptUnknownSettings,
     /// Repeat the run, although clients have sent topic requests with timeout 0.
     AcceptZeroTimeouts,
+    /// Replace Apache Kafka's controllers, which do not keep ZooKeeper up to date.
+    Rescue,
     /// Run `apply`.
     Apply,
     /// Run the rollback.

@@ -21,6 +21,9 @@ impl Situation<'_> {
         if starts_nodes && self.has_lost_majority() {
             return vec![Step::Resume(Group::Controllers)];
         }
+        if let Some((step, _)) = self.quorum_repair() {
+            return vec![step];
+        }
         let mut steps = Vec::new();
         if starts_nodes && !self.stale_registrations().is_empty() {
             steps.push(Step::Cluster(Operation::Unregister));
@@ -44,7 +47,9 @@ impl Situation<'_> {
     pub(super) fn has_lost_majority(&self) -> bool {
         let (history, controllers) = (self.history, Group::Controllers.ids(self.manifest));
         let down = select(&controllers, |node| {
-            !self.is_listening(node) && !self.observation.unreachable.contains(&node)
+            // A stopped container has no address.
+            let was_stopped = matches!(history.process(node), Process::Stopping | Process::Stopped);
+            !self.is_listening(node) && (was_stopped || !self.observation.unreachable.contains(&node))
         });
         let is_needed = match history.goal() {
             Goal::Migrate => self
@@ -52,7 +57,7 @@ impl Situation<'_> {
                 .is_some_and(|(_, is_next)| {
                     !is_next || down.iter().any(|&node| history.process(node) == Process::Ready)
                 }),
-            _ => history.remaining().contains(&Step::Cluster(Operation::Rollback)),
+            _ => self.needs_migration_quorum(),
         };
         is_needed
             && self.observation.controllers.is_none()
@@ -64,6 +69,9 @@ impl Situation<'_> {
     pub(super) fn damage(&self) -> String {
         if self.has_lost_majority() {
             return "a majority of the controllers is not accepting connections".to_owned();
+        }
+        if let Some((_, problem)) = self.quorum_repair() {
+            return problem;
         }
         let (mut down, mut stale) = (Vec::new(), Vec::new());
         for group in [Group::Brokers, Group::Controllers] {

@@ -9,7 +9,7 @@ use super::history::Process;
 use super::journal::Event;
 use super::situation::{Decision, Situation};
 use super::step::{Group, Setup};
-use super::{Action, Goal, Launch, NodeState, Task};
+use super::{Action, Goal, Launch, NodeState, Task, apache};
 use crate::Stage;
 use crate::restart::recovery_order;
 
@@ -27,7 +27,8 @@ impl Situation<'_> {
         if let Some(decision) = self.restart_needed_voter(setup)? {
             return Ok(decision);
         }
-        let is_reverted = matches!(self.phase()?, Phase::RollingBack | Phase::RolledBack);
+        let is_reverted =
+            matches!(self.phase()?, Phase::RollingBack | Phase::RolledBack) || self.is_released();
         if setup.stage == Stage::Migration && is_reverted {
             // After a manual rollback, the controllers accept no broker.
             return Ok(Decision::Finish);
@@ -94,7 +95,7 @@ impl Situation<'_> {
                 &[Phase::Zookeeper, Phase::Shadow, Phase::RolledBack]
             }
             Stage::Migration => &[Phase::Shadow, Phase::DualWrite],
-            Stage::Kraft => &[Phase::DualWrite],
+            Stage::Kraft => &[Phase::DualWrite, Phase::Finalized],
             Stage::Final if self.manifest.upgrades_in_dual_write => &[Phase::DualWrite, Phase::Finalized],
             Stage::Final => &[Phase::Finalized],
         };
@@ -132,7 +133,10 @@ impl Situation<'_> {
         none_are("broker", rejected, "running with an earlier file")?;
         self.are_live(&others)?;
         match self.phase()? {
-            Phase::DualWrite if self.policy.requires_parity => self.has_parity()?,
+            // Apache Kafka sends control requests only while it writes to ZooKeeper, so a rollback needs that too.
+            Phase::DualWrite if self.policy.requires_parity || self.manifest.migrates_with_apache() => {
+                self.has_parity()?
+            }
             Phase::Zookeeper | Phase::Shadow | Phase::RolledBack => {
                 let has_controller = self.observation.zookeeper_controller.is_some();
                 require(has_controller, || "no broker is the controller".to_owned())?;
@@ -221,6 +225,9 @@ impl Situation<'_> {
         let is_down = !self.is_listening(node) || self.runs_other_software(node);
         match self.next_part(node, setup, is_down) {
             Part::Stop => {
+                if self.history.step() == Some(apache::FINALIZE) && !self.history.is_past_rollback() {
+                    self.can_finalize()?;
+                }
                 self.can_interrupt(node, setup, self.is_listening(node))?;
                 Ok(self.stop(&[node], self.can_stop_controller(node)?))
             }
@@ -263,8 +270,14 @@ impl Situation<'_> {
     /// Returns true if a step that restarts the nodes with `setup` has nothing left to do for `node`.
     pub(super) fn is_restarted(&self, node: NodeId, setup: Setup) -> bool {
         let history = self.history;
-        let is_ahead = |launch: &Launch| launch.stage.mode() > setup.stage.mode();
+        let is_ahead = |launch: &Launch| {
+            let is_finalized = history.is_past_rollback() && self.observation.phase != Some(Phase::DualWrite);
+            let is_broker = self.manifest.node(node).is_some_and(|it| it.broker.is_some());
+            is_broker && launch.stage.mode() > setup.stage.mode()
+                || is_finalized && launch.stage == Stage::Final
+        };
         let has_setup = match history.goal() {
+            _ if history.stuck == Some(node) => false,
             Goal::Migrate if history.outdated.contains(&node) || self.awaits_hand_over(node) => false,
             Goal::Migrate if history.launches.get(&node).is_some_and(is_ahead) => true,
             Goal::Migrate if setup.stage == Stage::Upgrade && self.runs_release_of(node, setup) => true,

@@ -15,7 +15,7 @@ use super::policy::Policy;
 use super::stalled::Stalls;
 use super::step::{Group, Step};
 use super::table::Condition;
-use super::{Action, Goal, Observation, Options, Task, hand_over};
+use super::{Action, Goal, Observation, Operation, Options, Task, apache, hand_over};
 use crate::{Manifest, Method};
 
 /// The time that a node started by an earlier run has to create its process, before it is started again.
@@ -128,6 +128,13 @@ impl Situation<'_> {
                 None => self.controllers().and(self.health()).map(drop),
             };
         }
+        if self.observation.controllers.is_none()
+            && self.history.remaining().contains(&apache::RELEASE)
+            && !self.needs_migration_quorum()
+        {
+            // The rollback reads the phase from the controllers' directories.
+            return self.zookeeper_brokers().map(drop);
+        }
         // ZooKeeper does not show whether a migration was finalized.
         if attempt.has_requested_finalize && !self.history.has_begun_to_roll_back() {
             self.controllers()?;
@@ -147,6 +154,9 @@ impl Situation<'_> {
             }
         }
         self.are_ports_known(step)?;
+        if step == Step::Cluster(Operation::VerifyMetadata) && self.manifest.migrates_with_apache() {
+            self.has_parity()?;
+        }
         match step {
             hand_over::CHECK | Step::ConfirmHandOver
                 if self.manifest.nodes.iter().all(|it| self.is_handed_over(it.id)) =>
@@ -186,6 +196,9 @@ impl Situation<'_> {
     fn holds(&self, condition: Condition) -> Gate {
         match condition {
             Condition::Shadow => self.is_in_phase(&[Phase::Shadow]),
+            Condition::Registered => self.are_controllers_registered(),
+            Condition::Finalizable => self.can_finalize(),
+            Condition::Finalized => self.is_in_phase(&[Phase::Finalized]),
             Condition::DualWrite => {
                 self.is_in_phase(&[Phase::DualWrite])?;
                 self.are_live(&Group::Brokers.ids(self.manifest))?;

@@ -130,7 +130,7 @@ impl Situation<'_> {
     pub(super) fn followers_outside_isrs(&self) -> Option<Followers> {
         let (health, mut leaders) = (self.health().ok()?, Followers::new());
         let has_controller = match self.phase().ok()? {
-            Phase::RolledBack => {
+            phase if phase == Phase::RolledBack || self.is_released() => {
                 self.zookeeper_brokers().ok()?;
                 self.observation.zookeeper_controller.is_some()
             }

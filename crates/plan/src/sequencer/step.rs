@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::row::{Row, change, check};
 use super::table::Condition;
-use super::{Launch, Operation, Task, hand_over};
+use super::{Launch, Operation, Task, apache, hand_over};
 use crate::restart::RestartPoint;
-use crate::{Manifest, Method, Node, Program, Stage, Upgrade};
+use crate::{ControllerKind, Manifest, Method, Node, Program, Stage, Upgrade};
 
 /// A step of a migration, a rollback, a revert or its undo. Its serialized form is its id in journals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,9 +89,8 @@ impl Group {
 impl Setup {
     pub(crate) const ORIGINAL: Setup = Setup::new(Program::KafkaOld, Stage::Original);
     pub(crate) const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
-    pub(super) const MIGRATION_CONTROLLER: Setup = Setup::new(Program::KraftBridge, Stage::Migration);
 
-    const fn new(program: Program, stage: Stage) -> Setup {
+    pub(super) const fn new(program: Program, stage: Stage) -> Setup {
         Setup { program, stage }
     }
 
@@ -112,12 +111,8 @@ impl Setup {
         }
     }
 
-    pub(super) fn final_controller(manifest: &Manifest) -> Setup {
-        if manifest.keeps_controllers {
-            Setup::new(Program::KraftBridge, Stage::Final)
-        } else {
-            Setup::FINAL
-        }
+    pub(super) fn controller(manifest: &Manifest, stage: Stage) -> Setup {
+        Setup::new(manifest.controller_program(stage), stage)
     }
 
     pub(crate) fn launch(self, node: NodeId) -> Launch {
@@ -162,7 +157,10 @@ pub(crate) fn migration_steps(manifest: &Manifest, has_raised_protocol: bool) ->
                 let upgrade = Setup::new(Program::KafkaBridge, Stage::Upgrade);
                 steps.push(Step::RestartBrokers(upgrade));
             }
-            steps.extend(online_steps(manifest));
+            steps.extend(match manifest.controller_kind {
+                ControllerKind::KraftBridge => online_steps(manifest),
+                ControllerKind::Apache => apache::steps(manifest),
+            });
         }
     }
     steps.extend(hand_over::steps(manifest));
@@ -183,7 +181,7 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
         (has_controllers, PREPARE_VOTERS),
         (
             has_controllers,
-            Step::StartControllers(Setup::final_controller(manifest)),
+            Step::StartControllers(Setup::controller(manifest, Stage::Final)),
         ),
         (has_early_quorum, verify),
         (true, Step::Run(Task::Recheck, Group::All)),
@@ -199,27 +197,39 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
     ])
 }
 
-fn online_steps(manifest: &Manifest) -> Vec<Step> {
+/// Returns the steps that restart the brokers in KRaft mode during dual write.
+pub(super) fn kraft_steps(manifest: &Manifest) -> Vec<Step> {
     let is_direct = manifest.upgrades_in_dual_write;
-    let restart = |stage| Step::RestartBrokers(Setup::online_broker(manifest, stage));
     included([
-        (true, Step::Run(Task::Format, Group::Controllers)),
-        (true, Step::StartControllers(Setup::MIGRATION_CONTROLLER)),
-        (true, Step::Await(Condition::Shadow)),
-        (true, Step::Cluster(Operation::CheckShadow)),
-        (true, Step::Cluster(Operation::VerifyMetadata)),
-        (true, restart(Stage::Migration)),
-        (true, Step::Await(Condition::DualWrite)),
         (true, Step::Cluster(Operation::VerifyMetadata)),
         (true, Step::Cluster(Operation::RecordActivity)),
         (true, Step::Run(Task::CheckKraft, Group::Brokers)),
         (is_direct, Step::Cluster(Operation::CheckTarget)),
         (is_direct, check_transactions(RestartPoint::Rolling)),
-        (true, restart(manifest.kraft_stage())),
+        (
+            true,
+            Step::RestartBrokers(Setup::online_broker(manifest, manifest.kraft_stage())),
+        ),
         (true, Step::Cluster(Operation::CheckActivity)),
         (true, Step::Cluster(Operation::VerifyMetadata)),
         (is_direct, check_transactions(RestartPoint::Rolled)),
         (!is_direct, check_transactions(RestartPoint::Rolling)),
+    ])
+}
+
+fn online_steps(manifest: &Manifest) -> Vec<Step> {
+    let is_direct = manifest.upgrades_in_dual_write;
+    let restart = |stage| Step::RestartBrokers(Setup::online_broker(manifest, stage));
+    let takeover = vec![
+        Step::Run(Task::Format, Group::Controllers),
+        Step::StartControllers(Setup::controller(manifest, Stage::Migration)),
+        Step::Await(Condition::Shadow),
+        Step::Cluster(Operation::CheckShadow),
+        Step::Cluster(Operation::VerifyMetadata),
+        restart(Stage::Migration),
+        Step::Await(Condition::DualWrite),
+    ];
+    let finalization = included([
         (true, Step::Cluster(Operation::CheckFinalize)),
         (true, Step::Run(Task::Recheck, Group::All)),
         (true, Step::Cluster(Operation::CheckData)),
@@ -229,29 +239,29 @@ fn online_steps(manifest: &Manifest) -> Vec<Step> {
         (!is_direct, Step::Cluster(Operation::CheckData)),
         (true, Step::ConfirmFeatures),
         (true, Step::Cluster(Operation::UpgradeFeatures)),
-        (true, Step::RestartControllers(Setup::final_controller(manifest))),
+        (
+            true,
+            Step::RestartControllers(Setup::controller(manifest, Stage::Final)),
+        ),
         (true, Step::Await(Condition::Healthy)),
         (!is_direct, check_transactions(RestartPoint::Rolled)),
         (true, Step::Cluster(Operation::CheckActivity)),
-    ])
+    ]);
+    [takeover, kraft_steps(manifest), finalization].concat()
 }
 
 /// Returns the steps that revert `changes`.
 pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step> {
     let migration = Setup::online_broker(manifest, Stage::Migration);
     let old = Setup::rolled_back(manifest, changes.furthest);
-    match manifest.method {
+    let mut steps = match manifest.method {
         Method::Offline => included([
             (changes.has_controllers, Step::StopControllers),
             (changes.has_written, Step::StopBrokers),
             (changes.has_written, Step::Run(Task::Undo, Group::All)),
             (changes.has_stopped_brokers, Step::StartBrokers(old)),
-            (changes.has_stopped_brokers, Step::Cluster(Operation::CheckData)),
-            (
-                changes.has_stopped_brokers,
-                Step::Cluster(Operation::CheckActivity),
-            ),
         ]),
+        Method::Online if manifest.migrates_with_apache() => apache::rollback_steps(migration, old, changes),
         Method::Online => included([
             (changes.has_kraft_brokers, Step::RestartBrokers(migration)),
             (changes.has_migration_brokers, Step::Cluster(Operation::Rollback)),
@@ -259,13 +269,12 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             // Brokers in migration mode need the controllers for a controlled shutdown.
             (changes.has_controllers, Step::StopControllers),
             (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
-            (changes.has_stopped_brokers, Step::Cluster(Operation::CheckData)),
-            (
-                changes.has_stopped_brokers,
-                Step::Cluster(Operation::CheckActivity),
-            ),
         ]),
+    };
+    if changes.has_stopped_brokers {
+        steps.extend([Operation::CheckData, Operation::CheckActivity].map(Step::Cluster));
     }
+    steps
 }
 
 pub(super) fn titles(steps: &[Step], manifest: &Manifest) -> impl Iterator<Item = String> + Clone {
@@ -330,6 +339,7 @@ impl Step {
                 }
                 Stage::Upgrade | Stage::Final => "Restart the brokers with PROGRAM",
             }),
+            apache::FINALIZE => change("Restart the controllers without the migration flag"),
             Step::RestartControllers(_) => change("Restart the controllers with PROGRAM"),
         }
     }
@@ -338,6 +348,15 @@ impl Step {
     /// because their results may be weeks old.
     pub(crate) fn is_check(self) -> bool {
         self.row().is_check
+    }
+
+    /// Returns true if the steps are equal, apart from the kind of controller, which a refresh can change.
+    pub(super) fn is_like(self, other: Step) -> bool {
+        self == other
+            || matches!(
+                (self, other),
+                (Step::StartControllers(_), Step::StartControllers(_))
+            )
     }
 
     /// Returns the nodes that the step starts with a new setup, and that setup.

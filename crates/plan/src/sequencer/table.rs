@@ -84,6 +84,8 @@ steps! {
     ReadSettings = "read-settings" => Task::FindProcess.row(),
     /// A broker that was once reverted: write or remove the file that keeps it in ZooKeeper mode.
     SetMarker = "set-marker" => change("Update the marker of an earlier revert"),
+    /// An Apache Kafka controller, in a rollback: export its metadata, if it has a log.
+    ExportLog = "export-log" => check("Export the metadata"),
     /// A task of a revert.
     Revert(task: RevertTask) = "revert" => task.row(),
 }
@@ -174,6 +176,24 @@ steps! {
     Rollback = "rollback" => change("Make ZooKeeper the source of truth again")
         .details("Metadata changes wait for some seconds. Do not delete `/controller` by hand.")
         .retried(),
+    /// Apache controllers: compare the metadata log with the capture from before the takeover.
+    VerifyCopy = "verify-copy" => check("Compare the metadata with that before the takeover")
+        .details("The controllers write their copy back to ZooKeeper, so parity cannot show a mistake in it."),
+    /// Apache controllers: check that the target release accepts the topic configs in the metadata log.
+    CheckTopics = "check-topics" => check("Check the topic configs")
+        .details("Controllers of Kafka 3.9 accept values that newer brokers reject."),
+    /// Apache controllers, which may be running: the dry run of `Release`.
+    CheckRelease = "check-release" => check("Rehearse the return to ZooKeeper")
+        .details("The controllers' logs are written to an in-memory copy of it."),
+    /// Stopped Apache controllers: do what `Rollback` requests of kraft-bridge controllers.
+    Release = "release" => change("Make ZooKeeper the source of truth again")
+        .details("It receives the changes that only the controllers' logs have. Metadata changes and leader \
+            elections wait from the stop of the controllers until this step ends.")
+        .retried(),
+    /// After `Release`: check that each running broker names the one in `/controller` as the controller.
+    CheckController = "check-controller" => check("Wait until the brokers know their new controller")
+        .details("Until then, a controlled shutdown would wait for the stopped quorum.")
+        .retried(),
     /// Online: raise `metadata.version` and the other features to the levels of the target release.
     UpgradeFeatures = "upgrade-features" => change("Enable the features of Kafka RELEASE")
         .details("Older brokers cannot join afterwards.")
@@ -193,6 +213,11 @@ steps! {
 
     Shadow = "shadow" => check("Wait for the shadow phase")
         .details("The controllers copy the metadata, and write nothing to ZooKeeper."),
+    Registered = "registered" => check("Wait until the controllers have registered")
+        .details("They copy nothing until the last broker runs in migration mode."),
+    Finalizable = "finalizable" => Operation::CheckFinalize.row(),
+    Finalized = "finalized" => check("Wait until the migration is finalized")
+        .details("The controllers stop writing to ZooKeeper."),
     DualWrite = "dual-write" => check("Wait for dual write")
         .details("The controllers take over, all brokers are live, and a parity check passes."),
     Leaders = "leaders" => check("Wait until the partitions have leaders")

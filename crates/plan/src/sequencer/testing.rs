@@ -36,6 +36,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         upgrade: Upgrade::None,
         raises_protocol: false,
         upgrades_in_dual_write: false,
+        controller_kind: crate::ControllerKind::KraftBridge,
         keeps_controllers: false,
         can_hand_over: false,
         has_dynamic_quorum: false,

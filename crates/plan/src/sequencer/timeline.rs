@@ -193,6 +193,9 @@ impl Timeline {
                 let nodes = Vec::from_iter(running.iter().map(|launch| launch.node));
                 observed(format!("Restarted without the plan: {}", named("node", &nodes)))
             }
+            Event::Stuck { node } => observed(format!(
+                "Controller {node} was stuck, or ZooKeeper differed from its log"
+            )),
             Event::CaptureInvalidated { brokers } => observed(format!(
                 "Found running during the outage: {}",
                 named("broker", brokers)

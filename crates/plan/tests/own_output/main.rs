@@ -56,7 +56,7 @@ fn restart_findings(plan: &Plan) -> Vec<Finding> {
         let stages = manifest.stages(node).into_iter().map(|stage| {
             let program = match stage {
                 Stage::Final => Program::KafkaNew,
-                _ if node.broker.is_none() => Program::KraftBridge,
+                _ if node.broker.is_none() => manifest.controller_program(stage),
                 _ => manifest.broker_program(stage),
             };
             let path = plan.config(node, stage);

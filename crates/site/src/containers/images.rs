@@ -139,19 +139,21 @@ impl Deployment {
 }
 
 impl Cluster<'_> {
-    /// Returns the first broker's workload for each new image that a migration starts.
+    /// Returns a workload for each new image that a migration starts, if possible the first broker's.
     pub(super) fn upgrades(&self) -> impl Iterator<Item = anyhow::Result<Workload>> {
         let manifest = &self.plan.manifest;
-        manifest.brokers().take(1).flat_map(move |node| {
-            let programs = manifest
+        let nodes = manifest.brokers().take(1).chain(manifest.controllers().take(1));
+        let launches = nodes.flat_map(|node| {
+            manifest
                 .programs(node)
                 .into_iter()
-                .sorted_by_key(|it| it.0)
-                .dedup_by(|a, b| a.0 == b.0);
-            programs
-                .filter(|it| it.0 != Program::KafkaOld)
-                .map(move |(program, stage)| self.workload(node.id, program, stage))
-        })
+                .map(|(program, stage)| (program, stage, node.id))
+        });
+        launches
+            .filter(|it| ![Program::KafkaOld, Program::KraftBridge].contains(&it.0))
+            .sorted_by_key(|it| it.0)
+            .dedup_by(|a, b| a.0 == b.0)
+            .map(|(program, stage, node)| self.workload(node, program, stage))
     }
 
     /// Returns each image with its purpose and any change of the vendor.

@@ -1,4 +1,4 @@
-//! The driver's host in a preview: a log without other writers, and an in-memory ZooKeeper.
+//! The driver's host outside of a controller: a log without other writers, and a live or in-memory ZooKeeper.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -11,15 +11,42 @@ use kraft_bridge_metadata::records::{ZkMigrationState, ZkMigrationStateRecord};
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch, Timestamp};
 
 use super::sessions::{MemoryReader, MemoryWriter, SharedZooKeeper};
-use crate::capture::CaptureError;
+use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::Scope;
 use crate::online::control_requests::{ClaimedImage, ProbeError};
 use crate::online::driver::{ControllerCommand, DriverConfig, MigrationHost, MigrationStepError};
+use crate::zk::Ensemble;
+
+/// A ZooKeeper that a rollback can run on.
+pub trait Sessions {
+    /// A session that reads.
+    type Watcher: IncrementalCapture;
+    /// A session that writes.
+    type Ensemble: Ensemble;
+
+    /// See [`MigrationHost::open_watcher`].
+    fn open_watcher(&self) -> impl Future<Output = Result<Self::Watcher, CaptureError>>;
+    /// See [`MigrationHost::connect`].
+    fn connect(&self) -> impl Future<Output = Result<Self::Ensemble, CaptureError>>;
+}
+
+impl Sessions for SharedZooKeeper {
+    type Watcher = MemoryReader;
+    type Ensemble = MemoryWriter;
+
+    async fn open_watcher(&self) -> Result<MemoryReader, CaptureError> {
+        Ok(MemoryReader::new(Rc::clone(self)))
+    }
+
+    async fn connect(&self) -> Result<MemoryWriter, CaptureError> {
+        Ok(MemoryWriter(Rc::clone(self)))
+    }
+}
 
 /// A single-node quorum that is always the leader.
-pub(super) struct PreviewHost {
+pub(super) struct LocalHost<S> {
     pub(super) config: DriverConfig,
-    pub(super) zookeeper: SharedZooKeeper,
+    pub(super) zookeeper: S,
     pub(super) log: Rc<RefCell<MetadataImage>>,
     /// The log end offset and epoch.
     pub(super) end: OffsetAndEpoch,
@@ -27,20 +54,20 @@ pub(super) struct PreviewHost {
     pub(super) entropy: [u8; 32],
 }
 
-impl MigrationHost for PreviewHost {
-    type Watcher = MemoryReader;
-    type Ensemble = MemoryWriter;
+impl<S: Sessions> MigrationHost for LocalHost<S> {
+    type Watcher = S::Watcher;
+    type Ensemble = S::Ensemble;
 
     fn config(&self) -> &DriverConfig {
         &self.config
     }
 
-    async fn open_watcher(&self) -> Result<MemoryReader, CaptureError> {
-        Ok(MemoryReader::new(Rc::clone(&self.zookeeper)))
+    async fn open_watcher(&self) -> Result<S::Watcher, CaptureError> {
+        self.zookeeper.open_watcher().await
     }
 
-    async fn connect(&self) -> Result<MemoryWriter, CaptureError> {
-        Ok(MemoryWriter(Rc::clone(&self.zookeeper)))
+    async fn connect(&self) -> Result<S::Ensemble, CaptureError> {
+        self.zookeeper.connect().await
     }
 
     fn with_image<T>(&self, f: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::{PreviewResult, RollbackPreview, ZooKeeper};
+use super::{PreviewResult, Rollback, ZooKeeper};
 use crate::testing::{ClusterPair, KraftOrigin, NOW, Znodes, differences, poll_once};
 
 /// The znode version of partition 0 lags its partition epoch.
@@ -32,9 +32,9 @@ fn image(znodes: &str) -> MetadataImage {
 
 /// Previews a rollback of [`ZOOKEEPER`] with a log that ends at `end`.
 fn preview(image: &MetadataImage, end: i64) -> PreviewResult {
-    let preview = RollbackPreview {
+    let rollback = Rollback {
         cluster_id: "Zm9vYmFyYmF6cXV4cXV1eA",
-        zookeeper: &ZooKeeper::from(&Znodes::parse(ZOOKEEPER)),
+        allow_mass_delete: false,
         image,
         end: OffsetAndEpoch {
             epoch: Epoch(4),
@@ -44,7 +44,7 @@ fn preview(image: &MetadataImage, end: i64) -> PreviewResult {
         entropy: [7; 32],
         now: NOW,
     };
-    poll_once(preview.run())
+    poll_once(rollback.preview(&ZooKeeper::from(&Znodes::parse(ZOOKEEPER))))
 }
 
 #[test]

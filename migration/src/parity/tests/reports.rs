@@ -192,7 +192,7 @@ fn migration_unknown_to_zookeeper_is_reported_as_rolled_back() {
         .find(|notice| notice.code == "migration-rolled-back");
     let notice = notice.unwrap();
     assert!(
-        notice.problem.ends_with("appears to have been rolled back"),
+        notice.problem.ends_with("or the migration was rolled back"),
         "{}",
         notice.problem
     );

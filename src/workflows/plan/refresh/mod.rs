@@ -9,15 +9,16 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_health::Phase;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_observe::cluster::RunningConfigs;
 use kraft_bridge_observe::journal::Journal;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
 use kraft_bridge_plan::sequencer::{Goal, Position, position};
-use kraft_bridge_plan::{Manifest, Node, Plan, Stage, removal};
+use kraft_bridge_plan::{ControllerKind, Manifest, Node, Plan, Stage, removal};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_site::containers::attach;
@@ -36,6 +37,7 @@ pub(crate) struct RefreshRequest {
     pub(crate) broker_configs: Vec<PathBuf>,
     pub(crate) removed: Vec<NodeId>,
     pub(crate) controllers: BTreeMap<NodeId, Endpoint>,
+    pub(crate) controller_kind: Option<ControllerKind>,
     pub(crate) controller_log_dir: Option<String>,
     pub(crate) accepted: Vec<Acceptance>,
     pub(crate) images: Vec<ImageChoice>,
@@ -102,6 +104,13 @@ pub(crate) fn refresh_plan(
         postpone_upgrade(&plan, &mut new.manifest, &position, &seen)?;
     }
 
+    if let Some(kind) = request
+        .controller_kind
+        .filter(|kind| *kind != plan.manifest.controller_kind)
+    {
+        check_replacement(&plan, &position, &seen)?;
+        new.manifest.controller_kind = kind;
+    }
     let mut result = Refreshed::new(&plan, position.clone(), &seen);
     result.has_new_containers = has_new_containers;
     result.needs_rollback = membership::needs_rollback(&plan, &new.manifest.voters(), &position, &seen);
@@ -159,6 +168,23 @@ pub(crate) fn refresh_plan(
         .report
         .prepend("changes in the cluster", findings, skipped, &[]);
     Ok(result)
+}
+
+/// Fails unless kraft-bridge controllers can continue the plan's migration. They accept the same files and directories.
+fn check_replacement(plan: &Plan, position: &Position, seen: &Seen) -> anyhow::Result<()> {
+    ensure!(
+        plan.manifest.migrates_with_apache(),
+        "--controllers apache needs a new plan; if this one has begun, first run `{}`",
+        plan.command(Goal::RollBack)
+    );
+    ensure!(
+        !position.is_past_rollback && seen.quorum.iter().all(|it| it.phase != Phase::Finalized),
+        "the migration is past the point of no return; omit --controllers"
+    );
+    match plan.required_plugin() {
+        Some(plugin) => bail!("kraft-bridge controllers cannot continue this migration, because {plugin}"),
+        None => Ok(()),
+    }
 }
 
 /// Moves the upgrade to the target release after the finalization, unless the brokers run that release anyway.

@@ -105,6 +105,15 @@ impl Refreshed {
                 format!("Kafka {} starts after the point of no return", old.release),
             ));
         }
+        if old.controller_kind != plan.manifest.controller_kind {
+            self.nodes.push((
+                "dual write:",
+                format!(
+                    "by {}; the next run replaces the controllers",
+                    plan.manifest.controller_kind
+                ),
+            ));
+        }
         self.changes = changes;
         self.next.extend(
             plan.reassignment()

@@ -4,7 +4,9 @@ use kraft_bridge_config::keys::{
     INTER_BROKER_LISTENER_NAME, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG,
     SASL_MECHANISM_INTER_BROKER_PROTOCOL, SUPER_USERS,
 };
-use kraft_bridge_config::{SaslCredentials, legacy_control_listener, listener_prefix, super_users};
+use kraft_bridge_config::{
+    SaslCredentials, inter_broker_name, legacy_control_listener, listener_prefix, super_users,
+};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
@@ -34,7 +36,7 @@ pub(super) fn serve_errors(file: &File<'_>) -> Vec<Finding> {
 }
 
 impl Connections<'_> {
-    /// Checks the connections of a kraft-bridge controller to the brokers in migration mode.
+    /// Checks the connections of a controller to the brokers in migration mode.
     pub(super) fn check_brokers(&mut self, file: &File<'_>, files: &[File<'_>], admin: Option<&Client<'_>>) {
         let Some(config) = &file.config else { return };
         let name = legacy_control_listener(&file.properties);
@@ -46,7 +48,11 @@ impl Connections<'_> {
             .filter(|other| other.is_broker && other.stage == Stage::Migration)
         {
             let (expected, path) = (
-                legacy_control_listener(&broker.properties),
+                if file.is_kraft_bridge {
+                    legacy_control_listener(&broker.properties)
+                } else {
+                    inter_broker_name(&broker.properties)
+                },
                 broker.properties.path().display(),
             );
             if expected != name {

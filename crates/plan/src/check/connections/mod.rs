@@ -68,8 +68,10 @@ pub(super) fn of_plan(plan: &Plan, files: &[File<'_>], context: &Context<'_>) ->
     let admin = connections.admin(&plan.controller_client(), &plan.view);
     let broker_admin = connections.admin(&plan.broker_client(), &plan.view);
     connections.check_controllers(files, admin);
-    for file in files.iter().filter(|file| file.is_kraft_bridge) {
-        connections.findings.extend(serve_errors(file));
+    for file in files.iter().filter(|file| !file.is_broker) {
+        if file.is_kraft_bridge {
+            connections.findings.extend(serve_errors(file));
+        }
         if file.uses_zookeeper() {
             connections.check_brokers(file, files, broker_admin.as_ref());
         }
@@ -120,10 +122,22 @@ impl<'a> Connections<'a> {
                 let mut entries = properties
                     .with_prefix("")
                     .filter(|(other, _)| other.ends_with(key));
-                key.ends_with(".class") || entries.all(|(_, value)| self.context.had_value(key, value))
+                entries.all(|(_, value)| self.context.had_value(key, value))
             }
             _ => false,
         };
+        // The advice in the error is for a kraft-bridge controller.
+        if needs_jvm
+            && let ConfigError::Invalid { key, .. } = &error
+            && key.ends_with(".class")
+        {
+            self.findings.push(Code::ConnectionNotChecked.at_key(
+                properties.path().display(),
+                key,
+                "the connections depend on a Java class",
+            ));
+            return None;
+        }
         if properties.is_about_reference(&error) {
             let mut finding = error_finding(Code::ConnectionNotChecked, properties.path(), &error);
             // The advice in the error is for values that kraft-bridge needs.

@@ -192,10 +192,11 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     if file.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
         names.extend(TIERED_LIMITS);
     }
-    // During an online migration, policies are suspended.
     if file.uses_zookeeper() {
         names.extend(definitions::names(LAST_SOURCE).filter(|name| is_listed(&ZOOKEEPER_CONNECTION, name)));
-    } else {
+    }
+    // `plan` reports that kraft-bridge controllers suspend the policies.
+    if !(file.uses_zookeeper() && file.is_kraft_bridge) {
         names.extend(POLICIES);
     }
     let defaults = context.cluster.broker_configs.get(&None);

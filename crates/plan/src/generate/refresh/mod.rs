@@ -164,6 +164,7 @@ impl Draft {
             method: manifest.method,
             release: manifest.release,
             has_dynamic_quorum: manifest.has_dynamic_quorum,
+            controller_kind: Some(manifest.controller_kind),
             keeps_controllers: manifest.keeps_controllers,
             can_hand_over: manifest.can_hand_over,
             upgrades_after_finalize: !manifest.upgrades_in_dual_write,

@@ -83,9 +83,9 @@ fn plain_without_tls_is_reported_if_the_brokers_send_no_password() {
 
 #[test]
 fn migration_settings_are_not_in_the_final_file() {
-    let generated = Setup::new(&[&format!("{SECURED}create.topic.policy.class.name=a.P")])
-        .online()
-        .generate();
+    let mut setup = Setup::new(&[&format!("{SECURED}create.topic.policy.class.name=a.P")]).online();
+    setup.options.controller_kind = Some(crate::ControllerKind::KraftBridge);
+    let generated = setup.generate();
 
     let (listener, client) = KafkaConfig::decode(generated.file(3000, Migration))
         .unwrap()

@@ -1,3 +1,4 @@
+mod apache;
 mod brokers;
 mod controllers;
 mod environment;
@@ -60,6 +61,7 @@ impl Setup {
                 method: Method::Offline,
                 release: Release::V4_4,
                 has_dynamic_quorum: false,
+                controller_kind: None,
                 keeps_controllers: false,
                 can_hand_over: false,
                 upgrades_after_finalize: false,

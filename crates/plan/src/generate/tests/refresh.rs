@@ -226,7 +226,7 @@ fn adoption_of_mixed_files_restores_the_lost_plan() {
         file(&lost.text(2, Stage::Original)),
         file(&lost.text(3000, Stage::Migration)),
     ];
-    let adoption = Adoption::new(&files, files[0].values().clone()).unwrap();
+    let adoption = Adoption::new(&files, files[0].values().clone());
     let origin = Origin {
         zookeeper: adoption.zookeeper(&[], None).unwrap(),
         release: KafkaVersion(3, 9, 0),
@@ -250,7 +250,7 @@ fn adoption_of_mixed_files_restores_the_lost_plan() {
 #[test]
 fn adoption_of_kraft_files_needs_complete_zookeeper_settings() {
     let files = [file(&setup().generate().text(1, Stage::Final))];
-    let adoption = Adoption::new(&files, files[0].values().clone()).unwrap();
+    let adoption = Adoption::new(&files, files[0].values().clone());
     let error =
         |controllers: &[&RunningConfig]| adoption.zookeeper(controllers, None).unwrap_err().to_string();
     assert!(error(&[]).contains("--from zk://"));

@@ -5,6 +5,7 @@ mod exits;
 mod reconcile;
 mod replicas;
 mod restarts;
+mod resync;
 mod started;
 mod waits;
 
@@ -17,6 +18,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::reconcile::Reconciled;
 use self::restarts::Watch;
+use self::resync::Resync;
 use self::waits::RETRY_INTERVAL;
 use super::comparisons::Compared;
 use super::gates::{Gate, Wait};
@@ -76,6 +78,7 @@ pub struct Sequencer {
     /// True for a rollback or an undo after the brokers may have started, until a check shows that none has run.
     reverses_start: bool,
     reconciled: Reconciled,
+    resync: Resync,
     remedies: Vec<Remedy>,
     /// The index of the step at which this run last checked the programs.
     programs_checked_at: Option<usize>,
@@ -135,6 +138,7 @@ impl Sequencer {
             was_interrupted,
             reverses_start,
             reconciled: Reconciled::default(),
+            resync: Resync::default(),
             remedies: Vec::new(),
             programs_checked_at: None,
             // A resumed revert repeats its check, unless it has already stopped brokers.
@@ -245,6 +249,9 @@ impl Sequencer {
                 self.observe(Scope::Nodes);
             }
             (Pending::Check, Input::Executed(Err(problem)) | Input::Blocked(problem)) => self.fail(problem),
+            (Pending::Check | Pending::Execute(_), Input::Diverged(problem)) => {
+                self.handle_divergence(problem)
+            }
             (Pending::Check, Input::Harmful(brokers, cause)) => self.halt(&brokers, cause),
             (Pending::Halt(reason, ids), Input::Executed(result)) => self.handle_halt(&reason, &ids, result),
             (Pending::Halt(reason, ids), Input::Blocked(problem)) => {

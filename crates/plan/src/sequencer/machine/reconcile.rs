@@ -56,6 +56,7 @@ impl Sequencer {
 
     fn record_changes(&mut self, observation: &Observation) -> Result<(), Mismatch> {
         self.record_launches(observation)?;
+        self.watch_controllers(observation)?;
         let is_rollback = self.history.goal() == Goal::RollBack;
         if is_rollback
             && !mem::replace(&mut self.reconciled.has_suspected, true)

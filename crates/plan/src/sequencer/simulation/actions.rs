@@ -76,6 +76,8 @@ impl Cluster {
             Action::Run(Task::Revert(task), nodes) => self.run_revert(*task, nodes)?,
             Action::Cluster(Operation::Revert(operation)) => self.operate_revert(*operation),
             Action::Cluster(Operation::CheckTransactions(_)) => {}
+            Action::Cluster(Operation::CheckRelease) => self.check_release()?,
+            Action::Cluster(Operation::Release) => self.release()?,
             Action::Run(task, nodes) => nodes.iter().for_each(|&node| self.run(*task, node)),
             Action::Cluster(operation) => self.operate(*operation)?,
         }
@@ -111,9 +113,11 @@ impl Cluster {
         let is_needed = self.processes.values().any(|process| {
             self.is_broker(process.launch.node) && process.launch.stage.mode() != BrokerMode::Zookeeper
         });
+        let is_release =
+            context.is_rollback && self.manifest.migrates_with_apache() && !self.has_kraft_broker();
         let has_lost_majority = is_voter && had_majority && !self.has_majority();
         self.check(
-            !(has_lost_majority && is_needed) || is_announced,
+            !(has_lost_majority && is_needed) || is_announced || is_release,
             Violation::LostMajority,
         );
     }
@@ -157,6 +161,7 @@ impl Cluster {
             self.stalled = None;
         }
         self.processes.remove(&node);
+        self.apache.unregistered.take_if(|id| *id == node);
         let timeout = if self.rng.bool() { 0 } else { self.rng.i64(0..4000) };
         if let Some(session) = self.sessions.get_mut(&node) {
             session.expires_at.get_or_insert(self.now + timeout);
@@ -171,6 +176,11 @@ impl Cluster {
         self.check(self.settings.is_kept(launch), Violation::LostSetting);
         let is_prepared = self.prepared.contains(&node);
         match (self.is_broker(node), stage.mode(), self.manifest.method) {
+            (false, BrokerMode::Kraft, Method::Online)
+                if !self.is_confirmed && self.phase != Phase::Finalized =>
+            {
+                self.check(false, Violation::Unconfirmed)
+            }
             (false, ..) => self.check(is_prepared, Violation::UnpreparedStart),
             (true, BrokerMode::Zookeeper, _) if self.revert.has_tree => {}
             (true, BrokerMode::Zookeeper, _) => {
@@ -185,7 +195,11 @@ impl Cluster {
             (true, _, Method::Online) => {
                 let is_supported = match stage {
                     Stage::Migration => matches!(self.phase, Phase::Shadow | Phase::DualWrite),
-                    Stage::Kraft => self.phase == Phase::DualWrite || self.revert.is_confirmed,
+                    Stage::Kraft => {
+                        self.phase == Phase::DualWrite
+                            || self.phase == Phase::Finalized && !self.has_new_features
+                            || self.revert.is_confirmed
+                    }
                     _ => {
                         self.phase == Phase::Finalized
                             || (self.phase == Phase::DualWrite && self.manifest.upgrades_in_dual_write)
@@ -264,6 +278,7 @@ impl Cluster {
             operation,
             Operation::Preflight
                 | Operation::Capture
+                | Operation::CheckController
                 | Operation::CheckData
                 | Operation::RecordActivity
                 | Operation::CheckActivity
@@ -292,12 +307,8 @@ impl Cluster {
                 self.phase = Phase::Finalized;
             }
             (Operation::Rollback, phase) => {
-                let has_kraft_broker = self
-                    .processes
-                    .values()
-                    .any(|process| process.launch.stage.mode() == BrokerMode::Kraft);
                 self.check(
-                    phase != Phase::Finalized && !has_kraft_broker,
+                    phase != Phase::Finalized && !self.has_kraft_broker(),
                     Violation::WrongPhase,
                 );
                 self.phase = Phase::RolledBack;

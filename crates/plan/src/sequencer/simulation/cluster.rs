@@ -6,13 +6,14 @@ use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
+use super::apache::ApacheModel;
 use super::change::ChangeModel;
 use super::restarts::RestartModel;
 use super::revert::RevertModel;
 use super::settings::SettingsModel;
 use super::{CONTROLLERS, Scenario};
 use crate::sequencer::step::{Group, Setup};
-use crate::sequencer::{CaughtUp, ControllerState, Followers, Launch, MigrationState, Observation, Scope};
+use crate::sequencer::{CaughtUp, ControllerState, Followers, Launch, Observation, Scope};
 use crate::{Manifest, Method, Program, Stage};
 
 /// A topic with one partition.
@@ -87,6 +88,7 @@ pub(super) struct Cluster {
     pub(super) hides_closed_ports: bool,
     /// True if the ports stay open while the nodes are down.
     pub(super) has_proxies: bool,
+    pub(super) apache: ApacheModel,
     pub(super) changes: ChangeModel,
     pub(super) restarts: RestartModel,
     pub(super) revert: RevertModel,
@@ -137,6 +139,7 @@ impl Cluster {
             unreachable: BTreeSet::new(),
             hides_closed_ports: false,
             has_proxies: false,
+            apache: ApacheModel::default(),
             changes: ChangeModel::default(),
             restarts: RestartModel::default(),
             revert: RevertModel::default(),
@@ -212,6 +215,9 @@ impl Cluster {
     pub(super) fn advance(&mut self, millis: i64) {
         self.now += millis;
         self.continue_restart();
+        if self.apache.has_elections && self.rng.i64(0..15_000) < millis {
+            self.leader = None;
+        }
         let now = self.now;
         self.processes
             .retain(|_, process| process.exits_at.is_none_or(|at| at > now));
@@ -254,6 +260,7 @@ impl Cluster {
             {
                 self.phase = Phase::Shadow;
             }
+            self.activate_leader();
         }
         if matches!(self.phase, Phase::DualWrite | Phase::Finalized) {
             self.zookeeper_controller = None;
@@ -344,13 +351,13 @@ impl Cluster {
                 is_leader,
                 is_caught_up: is_leader || process.is_some_and(|process| process.catches_up_at <= self.now),
                 is_kraft_bridge: process.map(|process| process.launch.program == Program::KraftBridge),
+                apache: process.and_then(|process| self.apache_process(process.launch)),
             }
         };
         let in_zookeeper = self
             .sessions
             .iter()
             .filter(|(_, session)| session.mode != BrokerMode::Kraft);
-        let is_parity_pending = self.phase == Phase::DualWrite && self.now < self.parity_at;
         let controllers = self
             .manifest
             .controllers()
@@ -398,10 +405,7 @@ impl Cluster {
                 partitions: (scope == Scope::Partitions).then(|| self.partitions.clone()),
             }),
             controllers: self.leader.map(|_| controllers.collect()),
-            migration: self.leader.map(|_| MigrationState {
-                parity_problem: is_parity_pending.then(|| "no check has passed yet".to_owned()),
-                ..MigrationState::default()
-            }),
+            migration: self.leader.map(|_| self.migration_state()),
             ..Observation::default()
         }
     }

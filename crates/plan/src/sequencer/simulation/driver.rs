@@ -219,7 +219,10 @@ impl Driver {
                     return Ok(Some(ending));
                 }
                 let takes_time = matches!(effect, Effect::Sleep(_) | Effect::Execute(_) | Effect::Confirm(_));
-                input = self.disturb(&effect).or_else(|| self.perform(effect, goal));
+                input = self
+                    .disturb(&effect)
+                    .or_else(|| self.cluster.divergence(&effect))
+                    .or_else(|| self.perform(effect, goal));
                 if let (Some(Input::Observed(seen)), true) = (&mut input, self.cluster.restarts.is_watched) {
                     seen.processes = self.cluster.reports(sequencer.watched());
                 }

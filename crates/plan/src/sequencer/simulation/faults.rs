@@ -28,15 +28,25 @@ pub(super) fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -
 /// Interrupts a run of `base` at each effect and at each action, from those of `first` on.
 fn interrupt_everywhere(base: &Driver, first: &Driver, recoveries: &[Goal]) {
     let (whole, _) = assert_completes(base.clone(), Goal::RollBack, "the run without faults");
+    // The kinds of controller share most steps.
+    let stride = if base.cluster.manifest.migrates_with_apache() && seeds(0).is_empty() {
+        13
+    } else {
+        1
+    };
     for &recovery in recoveries {
         // A kill after an effect is a kill before the next one.
-        for index in first.effects.len()..whole.effects.len() {
+        for index in (first.effects.len()..whole.effects.len()).step_by(stride) {
             let mut driver = base.clone();
             driver.kills.push(index);
             assert_completes(driver, recovery, "a kill");
         }
         for index in first.actions..whole.actions {
-            for fault in Fault::ALL {
+            for fault in Fault::ALL
+                .into_iter()
+                .skip(index % stride.min(Fault::ALL.len()))
+                .step_by(stride)
+            {
                 let mut driver = base.clone();
                 driver.faults.insert(index, fault);
                 assert_completes(driver, recovery, "a fault");
@@ -45,13 +55,13 @@ fn interrupt_everywhere(base: &Driver, first: &Driver, recoveries: &[Goal]) {
     }
 }
 
-fn interrupt_migration(scenario: &Scenario) {
+pub(super) fn interrupt_migration(scenario: &Scenario) {
     let driver = Driver::new(scenario, 1);
     interrupt_everywhere(&driver, &driver, &GOALS);
 }
 
 /// Interrupts the rollback that follows a declined confirmation.
-fn interrupt_rollback(scenario: &Scenario) {
+pub(super) fn interrupt_rollback(scenario: &Scenario) {
     let mut base = Driver::new(scenario, 2);
     base.answer = false;
     let mut paused = base.clone();

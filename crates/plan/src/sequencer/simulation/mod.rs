@@ -6,6 +6,7 @@
 
 mod actions;
 mod activity;
+mod apache;
 mod change;
 mod changes;
 mod cluster;
@@ -32,7 +33,7 @@ mod upgrades;
 
 use self::cluster::Topic;
 use super::testing::manifest;
-use crate::{Manifest, Method};
+use crate::{ControllerKind, Manifest, Method};
 
 const CONTROLLERS: [i32; 3] = [3000, 3001, 3002];
 
@@ -94,6 +95,9 @@ impl Scenario {
         let mut manifest = manifest(method, brokers, &controllers);
         upgrades::randomize(&mut manifest, rng);
         manifest.keeps_controllers = combined == 0 && rng.bool();
+        if method == Method::Online && !manifest.keeps_controllers && rng.u8(..3) > 0 {
+            manifest.controller_kind = ControllerKind::Apache;
+        }
         let topic = |_| {
             let mut replicas: Vec<i32> = (1..=brokers).collect();
             rng.shuffle(&mut replicas);

@@ -16,7 +16,7 @@ use kraft_bridge_migration::legacy::{LegacyCluster, ScramCredential, ScramMechan
 use kraft_bridge_plan::generate::{
     BrokerFile, DEFAULT_METRICS, GenerateError, Generated, Generator, Options, ReportedVersions,
 };
-use kraft_bridge_plan::{Form, Method, Plan};
+use kraft_bridge_plan::{ControllerKind, Form, Method, Plan};
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use self::settings::Settings;
@@ -112,6 +112,13 @@ fn options(rng: &mut Rng, source: KafkaVersion, targets: &[Release], brokers: i3
         method,
         release,
         has_dynamic_quorum: release >= Release::V3_9 && rng.bool(),
+        controller_kind: Some(
+            if method == Method::Online && !keeps_controllers && release >= Release::V4_1 && rng.bool() {
+                ControllerKind::Apache
+            } else {
+                ControllerKind::KraftBridge
+            },
+        ),
         keeps_controllers,
         metrics: DEFAULT_METRICS,
         has_command_config: false,
