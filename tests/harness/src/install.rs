@@ -15,6 +15,8 @@ pub enum Product {
     Zookeeper,
     /// The plugin `LocalTieredStorage` from Kafka's tests.
     TieredStorage,
+    /// The authorizer that queries an Open Policy Agent.
+    OpaAuthorizer,
 }
 
 impl fmt::Display for Product {
@@ -23,6 +25,7 @@ impl fmt::Display for Product {
             Product::Kafka => "kafka",
             Product::Zookeeper => "zookeeper",
             Product::TieredStorage => "tiered-storage",
+            Product::OpaAuthorizer => "opa-authorizer",
         })
     }
 }
@@ -54,6 +57,15 @@ pub fn kafka_home(version: &str) -> anyhow::Result<PathBuf> {
 /// Fails if micromamba is missing or the registry is unreachable.
 pub fn java_8() -> anyhow::Result<PathBuf> {
     Ok(install("java", "8")?.join("java"))
+}
+
+/// Returns the binary of the Open Policy Agent, installing it if it is not cached.
+///
+/// # Errors
+///
+/// See [`java_8`].
+pub fn opa() -> anyhow::Result<PathBuf> {
+    Ok(install("opa", "1.9.0")?.join("opa"))
 }
 
 /// Runs the script `install`, and returns the directory that it prints.

@@ -58,7 +58,14 @@ impl Hook {
             let command = kafka::command(version, Path::new("$1"), arguments)?;
             let words = std::iter::once(command.get_program()).chain(command.get_args());
             let quoted: Vec<String> = words.map(|word| format!("\"{}\"", word.display())).collect();
-            write_launcher(name, quoted.join(" "))?;
+            let plugins = options
+                .class_path
+                .as_ref()
+                .map_or(String::new(), |path| format!(":{path}"));
+            write_launcher(
+                name,
+                quoted.join(" ").replace("/libs/*", &format!("/libs/*{plugins}")),
+            )?;
         }
         let jaas = r#"${KRAFT_BRIDGE_ZOOKEEPER_JAAS:+--zookeeper-jaas "$KRAFT_BRIDGE_ZOOKEEPER_JAAS"}"#;
         let program = kraft_bridge.display();

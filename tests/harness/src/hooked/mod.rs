@@ -62,6 +62,8 @@ pub struct HookedOptions {
     pub old_jvm_arguments: Vec<String>,
     /// Variables that only the nodes' programs have, each as `NAME=value`.
     pub service_variables: Vec<String>,
+    /// The class path of the plugins, for every release.
+    pub class_path: Option<String>,
 }
 
 impl HookedOptions {
@@ -80,6 +82,7 @@ impl HookedOptions {
             additional: Properties::new(),
             old_jvm_arguments: Vec::new(),
             service_variables: Vec::new(),
+            class_path: None,
         }
     }
 
@@ -211,6 +214,7 @@ impl HookedCluster {
     pub fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(&self.kraft_bridge);
         command.args(arguments.split_whitespace()).current_dir(&self.dir);
+        command.envs(self.options.class_path.iter().map(|path| ("CLASSPATH", path)));
         // The test traffic is frequent enough for that.
         command.env("KRAFT_BRIDGE_WATCH", "6s");
         // Two brokers would take five minutes per restart.
@@ -263,7 +267,7 @@ pub fn write_jaas(dir: &Path) -> anyhow::Result<String> {
     let module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
     let file = dir.join(JAAS_FILE);
     let sections = format!(
-        "Server {{\n  {module} user_kafka=\"made-up-secret\";\n}};\n\
+        "Server {{\n  {module} user_kafka=\"made-up-secret\" user_other=\"made-up-secret\";\n}};\n\
          Client {{\n  {module} username=\"kafka\" password=\"made-up-secret\";\n}};\n"
     );
     fs::write(&file, sections)?;

@@ -168,9 +168,9 @@ fn migration_by_apache_kafka_is_repeated_after_its_rollback() {
     let adopt = format!("plan --broker-config {} --output plan", file(1).display());
     assert_prints(
         &migration,
-        &adopt,
+        &format!("{adopt} --controllers kraft-bridge"),
         2,
-        &["Apache Kafka's controllers", "roll it back"],
+        &["omit --controllers"],
     );
 
     for id in [1, 3000] {

@@ -1,5 +1,6 @@
 //! The slow tests of whole migrations: `./test soak plan`.
 
+mod apache;
 mod busy;
 mod changes;
 mod containers;

@@ -238,6 +238,31 @@ fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
     assert!(!host.kraft_bridge("status plan", 0).contains(OVERWRITTEN));
 }
 
+#[test]
+#[ignore = "soak test"]
+fn apache_controllers_roll_back_and_migrate() {
+    let host = Host::start("compose-apache", "cp-kafka");
+    let mut traffic = Traffic::start(&host, "apache", SENDS);
+    host.kraft_bridge(
+        &format!("{PLAN_ONLINE} --controllers apache --image 3.9=kraft-bridge-test/cp-kafka:7.9.0"),
+        0,
+    );
+    assert_contains(
+        &host.kraft_bridge(&format!("{APPLY} --limit 3"), 1),
+        "paused at step",
+    );
+    host.kraft_bridge("status plan --wait parity --timeout 4m", 0);
+    assert_version(&host, &["controller-3000"], KAFKA_3_9);
+    host.kraft_bridge(ROLLBACK, 0);
+    traffic.wait_for_progress();
+
+    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    let sends = traffic.finish();
+    assert_result_survives_down(&host);
+    assert_served(&host, &[sends]);
+    assert_version(&host, &["kafka-1", "controller-3000"], KAFKA_NEWEST);
+}
+
 /// Starts the broker from an earlier version of the Compose file.
 fn assert_start_fails(host: &Host, file: &str, error: &str) {
     let start = format!("! timeout 2m docker compose -f {file} run --rm -T --no-deps kafka 2>&1");

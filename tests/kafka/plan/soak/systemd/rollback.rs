@@ -7,7 +7,7 @@ use super::cluster::{Cluster, archive_option, drop_in};
 use super::early_errors::{HOST, assert_plan_fails_early};
 use super::files::Files;
 use super::process::{Jvm, assert_settings_kept};
-use super::{APPLY, ROLLBACK, assert_contains};
+use super::{APPLY, CONTROLLER_UNIT, ROLLBACK, assert_contains};
 
 const OPTIONS: SystemdOptions = SystemdOptions {
     version: "2.8.2",
@@ -59,6 +59,37 @@ fn plan_fails_early_and_rollback_keeps_the_bridge_release() {
     cluster.kraft_bridge(&format!("{APPLY} --yes"));
     cluster.clients.check_unchanged().unwrap();
     assert_settings_kept(&cluster, &brokers, KAFKA_NEWEST);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn apache_controller_rolls_back_and_migrates() {
+    let cluster = Cluster::start(
+        "systemd-apache",
+        SystemdOptions {
+            version: KAFKA_3_9,
+            ..OPTIONS
+        },
+    );
+    let (brokers, archives) = (
+        Jvm::of_brokers(&cluster),
+        [KAFKA_3_9, KAFKA_NEWEST].map(archive_option).join(" "),
+    );
+    cluster.kraft_bridge(&format!(
+        "plan --ssh admin@{HOST} {archives} --method online --controllers apache --output plan"
+    ));
+    cluster.reach_confirmation();
+    assert_eq!(Jvm::of_unit(&cluster, HOST, CONTROLLER_UNIT).version, KAFKA_3_9);
+    cluster.kraft_bridge(ROLLBACK);
+    cluster.assert_only_brokers_run();
+
+    cluster.kraft_bridge(&format!("{APPLY} --yes"));
+    assert_eq!(
+        Jvm::of_unit(&cluster, HOST, CONTROLLER_UNIT).version,
+        KAFKA_NEWEST
+    );
+    assert_settings_kept(&cluster, &brokers, KAFKA_NEWEST);
+    cluster.clients.check_unchanged().unwrap();
 }
 
 /// Plans while sudo requires a terminal, so that no task can use Ansible's connection directly.
