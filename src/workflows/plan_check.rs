@@ -11,8 +11,8 @@ use kraft_bridge_diagnostics::{
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, has_exited};
+use kraft_bridge_observe::cluster::{describe_nodes, unapplied_settings};
 use kraft_bridge_observe::data_check::DataCheckOptions;
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
@@ -128,6 +128,9 @@ pub(crate) fn check_plan_with(
         .is_some()
         .then(|| check_sessions(plan, &source, is_live, is_started));
     let mut rest = check::plan(plan, &cluster, &local_hosts(plan), is_started);
+    if is_live {
+        rest.extend(unapplied_settings(plan).into_values().flatten());
+    }
     let mut groups = vec![match metadata {
         Some(findings) => (METADATA, findings, None),
         None => {

@@ -107,7 +107,8 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     FileNotInEffect = "file-not-in-effect", Warning,
         summary: "a file has another value than the running node",
         impact: "a restart with this file would undo the running value",
-        fix: "set the intended value in the node's files in the plan";
+        fix: "set the intended value in the node's files in the plan",
+        file_check: FileCheck::Settings;
     RegistrationDiffers = "registration-differs", Blocker(ByCode),
         summary: "a broker has registered other listeners or another rack than its file has",
         impact: "the broker runs with settings from elsewhere, such as --override, and would restart without them",

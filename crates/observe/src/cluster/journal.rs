@@ -1,15 +1,18 @@
 //! Completes a plan's journal with the progress that only the cluster shows.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_config::keys::CONTROLLER_QUORUM_VOTERS;
 use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_network::clock::wall;
+use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Entry, Observation, Scope, catch_up, position};
-use kraft_bridge_plan::{Node, Plan, RunningConfig};
+use kraft_bridge_plan::{Node, Plan, RunningConfig, Stage, check};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::list_elements;
 
+use super::once::is_open;
 use super::{Observer, RunningConfigs, running_configs};
 use crate::journal;
 
@@ -57,13 +60,31 @@ pub fn describe_nodes(plan: &Plan, nodes: &[&Node]) -> RunningConfigs {
     described
 }
 
-/// Returns the nodes that run with static voters which none of their files has. The comparison of the settings
-/// reports a node that does not respond.
+/// Returns the [`check::unapplied_settings`] of each Apache Kafka controller that has some. `preflight` reports an invalid file.
+pub fn unapplied_settings(plan: &Plan) -> BTreeMap<NodeId, Vec<Finding>> {
+    let is_up = |node: &&Node| {
+        plan.manifest.migrates_with_apache() && node.controller.iter().any(|it| is_open(it, &plan.view.route))
+    };
+    let nodes = Vec::from_iter(plan.manifest.controllers().filter(is_up));
+    let described = describe_nodes(plan, &nodes);
+    let compare = |node: &Node| {
+        let file = Document::load(&plan.config(node, Stage::Migration)).ok()?;
+        let findings = check::unapplied_settings(node.id, described[&node.id].as_ref().ok()?, file.values());
+        (!findings.is_empty()).then_some((node.id, findings))
+    };
+    nodes.into_iter().filter_map(compare).collect()
+}
+
+/// Returns the nodes with [`unapplied_settings`], or with static voters which none of their files has.
+/// The comparison of the settings reports a node that does not respond.
 fn outdated_nodes(plan: &Plan, seen: &Observation) -> anyhow::Result<Vec<NodeId>> {
     let nodes = plan.manifest.nodes.iter();
     let nodes =
         Vec::from_iter(nodes.filter(|node| seen.controllers.is_some() && seen.listening.contains(&node.id)));
-    let (described, mut outdated) = (describe_nodes(plan, &nodes), Vec::new());
+    let (described, mut outdated) = (
+        describe_nodes(plan, &nodes),
+        BTreeSet::from_iter(unapplied_settings(plan).into_keys()),
+    );
     for node in nodes {
         let running = described[&node.id].as_ref().ok().map(RunningConfig::properties);
         let mut planned = Vec::new();
@@ -75,10 +96,10 @@ fn outdated_nodes(plan: &Plan, seen: &Observation) -> anyhow::Result<Vec<NodeId>
             .and_then(voters)
             .is_some_and(|own| !planned.is_empty() && !planned.contains(&own))
         {
-            outdated.push(node.id);
+            outdated.insert(node.id);
         }
     }
-    Ok(outdated)
+    Ok(Vec::from_iter(outdated))
 }
 
 /// Returns `None` if the key is not set, or if its value is hidden or a reference.

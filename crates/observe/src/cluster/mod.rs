@@ -46,7 +46,7 @@ use tokio::runtime::{Builder, Runtime};
 use self::brokers::BrokerProbes;
 pub use self::brokers::probe_release;
 use self::interpret::Metadata;
-pub use self::journal::{current_journal, describe_nodes, missing_entry};
+pub use self::journal::{current_journal, describe_nodes, missing_entry, unapplied_settings};
 use self::log::MetadataLog;
 use self::port::Port;
 pub use self::quorum::NO_LEADER;

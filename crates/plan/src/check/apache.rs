@@ -1,13 +1,17 @@
 //! The metadata with which Apache Kafka's controllers would stall a migration, or change the cluster.
 
+use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::PRINCIPAL_BUILDER_CLASS;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::content_blockers;
 use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_protocol::NodeId;
 
-use super::known_brokers;
-use crate::Manifest;
+use super::{Mode, known_brokers};
+use crate::controller_keys::{AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES};
+use crate::{Manifest, RunningConfig};
 
 /// Adds the blockers of their takeover to the `findings` about ZooKeeper, if the plan has that takeover ahead.
 pub fn takeover(manifest: &Manifest, zookeeper: &LegacyCluster, findings: &mut Vec<Finding>) {
@@ -65,10 +69,34 @@ pub fn rejected_topic_configs(cluster: &LegacyCluster, release: Release) -> Vec<
     findings
 }
 
+/// Reports the brokers' settings that a controller in migration mode has in its `file`, but not in its process. Those of
+/// a migration that was begun by hand often lack the topic defaults.
+pub fn unapplied_settings(id: NodeId, running: &RunningConfig, file: &Properties) -> Vec<Finding> {
+    if !Mode::new(&running.properties()).uses_zookeeper {
+        return Vec::new();
+    }
+    let keys = [
+        &BOTH_ROLES[..],
+        &CONTROLLERS_ONLY,
+        &POLICIES,
+        &AUTHORIZATION,
+        &[PRINCIPAL_BUILDER_CLASS],
+    ]
+    .concat();
+    let findings = running.differences(Code::FileNotInEffect, id, file).into_iter();
+    findings
+        .filter(|it| it.key().is_some_and(|key| keys.contains(&key)))
+        .map(|it| {
+            it.with_advice(
+"from the takeover on, requests are handled with the running value",
+"`apply` first restarts the controller with this file; check the topics that were created meanwhile")
+        })
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use kraft_bridge_migration::legacy::{ControllerZnode, MigrationZnode};
-    use kraft_bridge_protocol::NodeId;
 
     use super::*;
     use crate::sequencer::testing::manifest;

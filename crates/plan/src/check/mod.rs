@@ -49,7 +49,7 @@ use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-pub use self::apache::{rejected_topic_configs, takeover};
+pub use self::apache::{rejected_topic_configs, takeover, unapplied_settings};
 pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;

@@ -15,7 +15,7 @@ use crate::{Manifest, Method, Node, Stage};
 /// Returns the entry that makes a journal agree with an observation. Returns `None` if they agree, or if the
 /// observation is incomplete: a run then fails as soon as it sees a contradiction.
 ///
-/// `outdated` lists the nodes that run with other addresses of the controllers than the plan has.
+/// `outdated` lists the nodes that run with earlier voters or topic defaults than the plan has.
 ///
 /// # Errors
 ///

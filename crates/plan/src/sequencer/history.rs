@@ -40,7 +40,7 @@ pub(super) struct History {
     suspended: Option<(Procedure, bool)>,
     /// The steps that precede the next one of the procedure, in this run.
     repairs: Vec<Step>,
-    /// The nodes that run with other addresses of the controllers than the plan has, in ascending order.
+    /// The nodes that run with earlier voters or topic defaults than the plan has, in ascending order.
     pub(super) outdated: Vec<NodeId>,
     /// The controller that this run has yet to restart with the same setup.
     pub(super) stuck: Option<NodeId>,
