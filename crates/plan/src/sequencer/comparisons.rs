@@ -78,7 +78,9 @@ impl Situation<'_> {
                 && !is_interrupted
                 && self.controllers().is_ok()
                 && !self.observation.is_running(id);
-            (has_run && !is_lost && !next.is_empty()).then_some(Restart {
+            // It never starts again, and its start would undo a rollback by hand.
+            let is_retired = node.broker.is_none() && self.is_released() && !self.is_listening(id);
+            (has_run && !is_lost && !is_retired && !next.is_empty()).then_some(Restart {
                 running,
                 next,
                 is_interrupted,

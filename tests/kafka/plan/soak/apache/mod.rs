@@ -182,6 +182,25 @@ fn changes_in_the_takeover_and_in_a_rollback_by_hand_are_reported() {
     assert_contains(&output, "warning[changed-in-takeover]");
     assert_contains(&output, "987654321");
 
+    let (planned, own) = (
+        cluster.dir.join("plan/nodes/3000/migration.properties"),
+        cluster.dir.join("own.properties"),
+    );
+    fs::write(
+        &own,
+        fs::read_to_string(planned)
+            .unwrap()
+            .replace("num.partitions=4", ""),
+    )
+    .unwrap();
+    cluster.hook.stop(&[3000]).unwrap();
+    cluster.hook.start(3000, "kafka-bridge", &own).unwrap();
+    cluster.hook.wait_until_started(3000).unwrap();
+    assert_contains(&migration.run("preflight plan", 0), "runs with no num.partitions");
+    let repair = format!("{takeover} --accept restart-changes-setting@num.partitions");
+    assert_contains(&migration.run(&repair, 1), "paused at step");
+    cluster.clients.check_unchanged().unwrap();
+
     cluster.hook.stop(&[3000]).unwrap();
     cluster
         .znodes
@@ -191,8 +210,8 @@ fn changes_in_the_takeover_and_in_a_rollback_by_hand_are_reported() {
     assert_contains(&migration.run(takeover, 1), "rolled back without this plan");
     assert_contains(&migration.run(ROLLBACK, 1), "error[rollback-loses-metadata]");
     migration.run(&format!("{ROLLBACK} --accept rollback-loses-metadata"), 0);
-    assert_eq!(migration.starts_of(3000).len(), 1);
-    cluster.clients.check_unchanged().unwrap();
+    assert_eq!(migration.starts_of(3000).len(), 3);
+    cluster.clients.wait_until_in_sync().unwrap();
 }
 
 /// Restarts the controllers with another identity, so that ZooKeeper denies their writes. Returns the earlier launcher.
