@@ -272,6 +272,10 @@ impl<'a> Driver<'a> {
     }
 
     fn drive(&mut self, goal: Goal, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
+        if goal == Goal::RollBack && self.position()?.goal != goal {
+            // The stored findings belong to an earlier rollback.
+            self.console.findings.begin_step(1, "");
+        }
         self.wait_for_orphans()?;
         self.restore_definitions()?;
         if matches!(goal, Goal::Revert(_)) {

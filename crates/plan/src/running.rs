@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use kraft_bridge_config::keys::{
-    BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIR, LOG_DIRS, NODE_ID,
+    BROKER_ID, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION,
+    KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIR, LOG_DIRS, NODE_ID,
 };
 use kraft_bridge_config::{Properties, View, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
@@ -356,7 +357,22 @@ impl RunningConfig {
     /// Reports each key whose value on node `id` is known to differ in `file`.
     pub(crate) fn differences(&self, code: Code, id: NodeId, file: &Properties) -> Vec<Finding> {
         let finding = |key| code.at_key(file.path().display(), key, self.describe(id, key, file));
-        self.differing_keys(file).into_iter().map(finding).collect()
+        // A plan that adopts a migration lists the voters and pins the protocol, which changes nothing.
+        let is_equivalent = |key: &&str| {
+            code == Code::FileNotInEffect
+                && match *key {
+                    CONTROLLER_QUORUM_BOOTSTRAP_SERVERS => file.get(key).is_none(),
+                    CONTROLLER_QUORUM_VOTERS | INTER_BROKER_PROTOCOL_VERSION => {
+                        self.uses_controllers() && !self.statics.contains_key(*key)
+                    }
+                    _ => false,
+                }
+        };
+        self.differing_keys(file)
+            .into_iter()
+            .filter(|key| !is_equivalent(key))
+            .map(finding)
+            .collect()
     }
 
     /// Writes the known running values into the file of node `id`, and reports each that differed.

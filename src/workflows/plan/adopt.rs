@@ -19,7 +19,7 @@ use kraft_bridge_observe::cluster::once::{QuorumState, apache_controllers, is_op
 use kraft_bridge_observe::cluster::running_configs;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
-    Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Origin, log_dir_pattern,
+    Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Order, Origin, log_dir_pattern,
     take_trust,
 };
 use kraft_bridge_plan::sequencer::ApacheProcess;
@@ -133,6 +133,12 @@ pub(super) fn adopt(
     {
         origin.release = oldest;
         generated = adoption.generate(&cluster, &options, &origin)?;
+    }
+    if let Some(Order::AfterFinalize(reason)) = &mut generated.order
+        && options.upgrades_after_finalize
+        && !request.options.upgrades_after_finalize
+    {
+        "the migration has begun in that order".clone_into(reason);
     }
     report_gaps(&mut generated, request, &origin, &running);
 

@@ -78,7 +78,8 @@ impl Sequencer {
         if self.is_dry_run
             && (self.history.procedure().is_at_confirmation() || matches!(steps[0], Step::Resume(_)))
         {
-            let problem = format!("{damage}, so this step must run first: {title}");
+            let problem =
+                format!("{damage}, so this step must run first: {title}. The command below does that");
             let remedy = if is_rollback {
                 Remedy::RollBack
             } else {
