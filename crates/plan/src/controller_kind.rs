@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | Java plugins | none | all |
 //! | before the takeover | a copy, which is verified | no copy, so ZooKeeper is captured |
-//! | parity | checked by the active controller | checked by `apply` before each stop |
+//! | parity | checked by the active controller | checked by `apply` before each broker's stop |
 //! | finalization | a request | the election of a controller without the migration flag |
 //! | rollback | a request | `apply` stops the quorum, and writes ZooKeeper from its logs |
 //!

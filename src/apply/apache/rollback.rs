@@ -65,7 +65,8 @@ impl Driver<'_> {
         let (plan, zookeeper) = (self.plan, Zookeeper::read(self.plan)?);
         if let Some(leader) = zookeeper.claim() {
             self.write_missing_changes(&zookeeper, leader).context(
-                "the cluster has no controller until this step succeeds, or until you start the controllers again",
+                "the cluster has no controller until this step succeeds. The controllers may be started again only \
+                 while the znode /controller names one of them",
             )?;
         }
         // Without a claim, this epoch is too low to release one that is made meanwhile.
@@ -131,10 +132,9 @@ impl Driver<'_> {
                     self.note(report.differences.iter().map(finding).collect());
                 }
             }
-            Err(_) => self.warn(Some(
-                "ZooKeeper was not compared with the controllers' logs, because most of them are missing"
-                    .to_owned(),
-            )),
+            Err(error) => self.warn(Some(format!(
+                "ZooKeeper was not compared with the metadata log: {error}"
+            ))),
         }
         Ok(())
     }

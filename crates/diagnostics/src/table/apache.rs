@@ -1,7 +1,7 @@
 //! The online migration with Apache Kafka's controllers.
 
 macro_rules! apache { ($($earlier:tt)*) => { codes! { $($earlier)*
-    "Apache Kafka's controllers", DEFAULT:
+    "Apache controllers", DEFAULT:
 
     PluginNotLoaded = "plugin-not-loaded", Warning,
         summary: "the cluster has a plugin that must run in a controller, but the plan has kraft-bridge controllers",

@@ -31,6 +31,14 @@ pub(super) fn process(connection: &ClientConnection) -> Option<ApacheProcess> {
     })
 }
 
+/// Returns [`Observation::is_unclaimed`](super::Observation::is_unclaimed).
+pub(super) fn is_unclaimed(zookeeper: &LegacyCluster, is_broker_listening: bool) -> bool {
+    // Brokers in KRaft mode still depend on the quorum, and none of them can have become the controller.
+    let has_only_kraft_brokers = is_broker_listening && zookeeper.brokers.is_empty();
+    let awaits_copy = zookeeper.migration.is_some_and(|it| it.log_end().is_none());
+    !zookeeper.has_kraft_controller() && !has_only_kraft_brokers && !awaits_copy
+}
+
 /// Returns the state of a migration in progress. `zookeeper` must have been read after `quorum`.
 pub(super) fn migration_state(
     quorum: &QuorumStatus,
@@ -87,12 +95,12 @@ fn in_dual_write(
         .and_then(|it| it.log_end())
         .map_or(Offset(0), |end| end.offset);
     // A restart repairs the claim, but must not undo the work of a broker that has become the controller.
-    let is_rolled_back = !zookeeper.has_kraft_controller()
-        && (!zookeeper.brokers.is_empty()
-            || image
-                .brokers
-                .values()
-                .all(|it| it.is_migrating_zk_broker || it.fenced));
+    let has_kraft_broker = image
+        .brokers
+        .values()
+        .any(|it| !it.is_migrating_zk_broker && !it.fenced);
+    let is_rolled_back =
+        is_unclaimed(zookeeper, has_kraft_broker) || interpret::zookeeper_controller(zookeeper).is_some();
     let (parity_problem, is_stuck) = match zookeeper.migration {
         _ if is_rolled_back => (
             Some(

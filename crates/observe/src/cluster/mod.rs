@@ -202,6 +202,10 @@ impl Observer {
         if let Some(leader) = leader.filter(|leader| leader.migration.is_none()) {
             seen.migration = self.apache_migration(&leader, &metadata, &mut seen.problems);
         }
+        seen.is_unclaimed = metadata
+            .zookeeper
+            .iter()
+            .any(|it| apache::is_unclaimed(it, is_broker_listening));
         let config = self.static_config();
         seen.health = seen.phase.and_then(|phase| metadata.health(phase, scope, config));
         seen.zookeeper_processes = metadata.zookeeper_processes();

@@ -88,8 +88,9 @@ pub fn unapplied_settings(id: NodeId, running: &RunningConfig, file: &Properties
         .filter(|it| it.key().is_some_and(|key| keys.contains(&key)))
         .map(|it| {
             it.with_advice(
-"from the takeover on, requests are handled with the running value",
-"`apply` first restarts the controller with this file; check the topics that were created meanwhile")
+                "from the takeover on, requests are handled with the running value",
+                "`apply` first restarts the controller; check the topics that were created meanwhile",
+            )
         })
         .collect()
 }

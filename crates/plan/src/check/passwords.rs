@@ -33,11 +33,14 @@ pub(super) fn findings(
         }
         let [key, _] = encoder_secrets::keys(broker.filter(|_| file.is_kraft_bridge));
         let problem = format!("the controller lacks the password.encoder.secret of broker {id}");
+        let fix = if file.is_kraft_bridge {
+            format!("set {key} to that secret, and restart the controller if it is running")
+        } else {
+            format!("give all nodes one {key}, and keep a broker's own as its password.encoder.old.secret")
+        };
         let finding = file.at(Code::SettingChanged, &key, problem).with_advice(
             "the controller and the broker cannot decrypt each other's dynamic passwords in ZooKeeper",
-            if file.is_kraft_bridge { format!("set {key} to that secret, and restart the controller if it is running") } else {
-"an Apache Kafka controller has one password.encoder.secret; give it to all nodes, with a broker's earlier \
-                 one as its password.encoder.old.secret".to_owned() },
+            fix,
         );
         let mut configs = cluster.broker_configs.get(&broker).into_iter().flatten();
         Some(warning_if(

@@ -63,8 +63,12 @@ impl Generator<'_> {
         Some(match untested {
             _ if migrating.iter().all(|line| *line == target.line()) => Order::SameRelease,
             _ if options.upgrades_after_finalize => Order::AfterFinalize("that order was chosen".to_owned()),
-            _ if options.migrates_with_apache() && !rejected_topic_configs(self.cluster, target).is_empty() => Order::AfterFinalize("it rejects topic configs that this cluster uses, and that controllers of Kafka 3.9 accept".to_owned()),
-Some((major, minor)) => Order::AfterFinalize(format!(
+            _ if options.migrates_with_apache()
+                && !rejected_topic_configs(self.cluster, target).is_empty() =>
+            {
+                Order::AfterFinalize("it rejects topic configs that this cluster uses".to_owned())
+            }
+            Some((major, minor)) => Order::AfterFinalize(format!(
                 "a rollback from Kafka {target} to {major}.{minor} is not tested"
             )),
             None => self

@@ -113,7 +113,24 @@ impl Situation<'_> {
     pub(super) fn is_released(&self) -> bool {
         let seen = self.observation;
         self.history.procedure().steps.contains(&RELEASE)
-            && (seen.zookeeper_controller.is_some() || seen.phase == Some(Phase::Zookeeper))
+            && (seen.zookeeper_controller.is_some()
+                || seen.phase == Some(Phase::Zookeeper)
+                || seen.is_unclaimed)
+    }
+
+    /// Returns true if `step` would cause an election that overwrites ZooKeeper after a rollback by hand.
+    pub(super) fn would_take_over_again(&self, step: Step) -> Gate<bool> {
+        let (history, seen) = (self.history, self.observation);
+        let starts_controllers = matches!(
+            step,
+            Step::Resume(Group::Controllers) | Step::RestartControllers(_)
+        );
+        if !starts_controllers || !self.manifest.migrates_with_apache() || history.is_past_rollback() {
+            return Ok(false);
+        }
+        self.zookeeper_brokers()?;
+        // The journal may end before the takeover.
+        Ok(seen.is_unclaimed && history.attempt.has_migration_brokers && seen.phase != Some(Phase::Shadow))
     }
 
     /// Returns the repair that precedes all others, with its reason.

@@ -48,6 +48,9 @@ pub struct Observation {
     pub registered_brokers: Option<BTreeSet<NodeId>>,
     /// The broker named in `/controller`, if a broker is the controller.
     pub zookeeper_controller: Option<NodeId>,
+    /// True if ZooKeeper shows neither a takeover by Apache Kafka's controllers, nor that they are waiting for one.
+    #[serde(skip)]
+    pub is_unclaimed: bool,
     /// The brokers and partitions according to the source of truth in this phase.
     pub health: Option<ClusterHealth>,
     /// The voters according to the quorum leader; `None` if no leader responded.

@@ -30,7 +30,7 @@ impl Situation<'_> {
         let is_reverted =
             matches!(self.phase()?, Phase::RollingBack | Phase::RolledBack) || self.is_released();
         if setup.stage == Stage::Migration && is_reverted {
-            // After a manual rollback, the controllers accept no broker.
+            // After a manual rollback, no broker can enter migration mode.
             return Ok(Decision::Finish);
         }
         self.can_run(setup.stage)?;

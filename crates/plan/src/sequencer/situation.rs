@@ -153,6 +153,10 @@ impl Situation<'_> {
                 self.health()?;
             }
         }
+        if self.would_take_over_again(step)? {
+            let problem = "the migration was rolled back by hand, so its controllers must not start again; run the rollback";
+            return Ok(Decision::Fail(problem.to_owned()));
+        }
         self.are_ports_known(step)?;
         if step == Step::Cluster(Operation::VerifyMetadata) && self.manifest.migrates_with_apache() {
             self.has_parity()?;

@@ -82,7 +82,7 @@ steps! {
     FindProcess = "find-process" => check("Look for the processes of the nodes"),
     /// Any node: read the command line and the configuration file of its process.
     ReadSettings = "read-settings" => Task::FindProcess.row(),
-    /// A broker that was once reverted: write or remove the file that keeps it in ZooKeeper mode.
+    /// A broker: if it was once reverted, write or remove the file that keeps it in ZooKeeper mode.
     SetMarker = "set-marker" => change("Update the marker of an earlier revert"),
     /// An Apache Kafka controller, in a rollback: export its metadata, if it has a log.
     ExportLog = "export-log" => check("Export the metadata"),

@@ -290,3 +290,22 @@ fn controllers_that_run_again_are_stopped_before_the_release() {
     driver.cluster.processes = processes;
     driver.assert_reaches(Goal::RollBack);
 }
+
+#[test]
+fn no_controller_starts_after_a_rollback_by_hand() {
+    let mut driver = Driver::new(&scenario(), 1);
+    driver.cluster.apache.stuck = 99;
+    driver.fail(Goal::Migrate);
+    for id in driver.cluster.voters() {
+        driver.cluster.kill(id);
+    }
+    driver.cluster.release().unwrap();
+    driver.advance(1000);
+
+    let mut blind = driver.clone();
+    blind.mutant.observations =
+        Some(|it| (it.phase, it.zookeeper_brokers, it.is_unclaimed) = (None, None, false));
+    blind.assert_times_out(Goal::Migrate, "ZooKeeper does not respond");
+    assert!(driver.fail(Goal::Migrate).0.contains("must not start again"));
+    driver.assert_reaches(Goal::RollBack);
+}

@@ -396,6 +396,7 @@ impl Cluster {
             zookeeper_processes,
             registered_brokers: is_in_log.then(|| self.changes.registered.clone()),
             zookeeper_controller: self.zookeeper_controller,
+            is_unclaimed: self.phase == Phase::Zookeeper,
             health: phase.map(|_| ClusterHealth {
                 brokers: self
                     .sessions
