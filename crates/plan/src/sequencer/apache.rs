@@ -24,6 +24,8 @@ const FINALIZING: Setup = Setup::new(Program::KafkaBridge, Stage::Kraft);
 pub(super) const FINALIZE: Step = Step::RestartControllers(FINALIZING);
 pub(super) const CHECK_RELEASE: Step = Step::Cluster(Operation::CheckRelease);
 pub(super) const RELEASE: Step = Step::Cluster(Operation::Release);
+/// A controller that started on its old log would take over again, and overwrite ZooKeeper.
+const SET_LOGS_ASIDE: Step = Step::Run(Task::Undo, Group::Controllers);
 
 pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {
     let is_direct = manifest.upgrades_in_dual_write;
@@ -64,8 +66,7 @@ pub(super) fn rollback_steps(migration: Setup, old: Setup, changes: Changes) -> 
         (changes.has_migration_brokers, CHECK_RELEASE),
         (changes.has_controllers, Step::StopControllers),
         (changes.has_controllers || changes.has_migration_brokers, RELEASE),
-        // A controller that started on its old log would take over again, and overwrite ZooKeeper.
-        (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
+        (changes.has_written, SET_LOGS_ASIDE),
         (
             changes.has_migration_brokers,
             Step::Cluster(Operation::CheckController),
@@ -118,6 +119,11 @@ impl Situation<'_> {
                 || seen.is_unclaimed)
     }
 
+    /// Returns true if a rollback has released ZooKeeper, but the controllers still have their logs.
+    pub(super) fn is_after_release(&self) -> bool {
+        self.history.step() == Some(SET_LOGS_ASIDE) && self.history.procedure().steps.contains(&RELEASE)
+    }
+
     /// Returns true if `step` would cause an election that overwrites ZooKeeper after a rollback by hand.
     pub(super) fn would_take_over_again(&self, step: Step) -> Gate<bool> {
         let (history, seen) = (self.history, self.observation);
@@ -134,15 +140,24 @@ impl Situation<'_> {
     }
 
     /// Returns the repair that precedes all others, with its reason.
-    pub(super) fn quorum_repair(&self) -> Option<(Step, String)> {
+    pub(super) fn quorum_repair(&self, is_new_run: bool) -> Option<(Vec<Step>, String)> {
         let (history, setup) = (self.history, Setup::controller(self.manifest, Stage::Migration));
         let mut running = Group::Controllers
             .ids(self.manifest)
             .into_iter()
             .filter(|&id| self.is_listening(id));
-        if history.step() == Some(RELEASE) {
-            let id = running.find(|&id| history.may_have_run(id))?;
-            return Some((Step::StopControllers, format!("controller {id} is running again")));
+        let is_after_release = self.is_after_release();
+        if is_after_release || history.step() == Some(RELEASE) {
+            if let Some(id) = running.find(|&id| history.may_have_run(id)) {
+                let steps = included([(true, Step::StopControllers), (is_after_release, RELEASE)]);
+                return Some((steps, format!("controller {id} is running again")));
+            }
+            return (is_after_release && is_new_run && !self.is_released()).then(|| {
+                (
+                    vec![RELEASE],
+                    "the controllers may have taken over again".to_owned(),
+                )
+            });
         }
         let problem = |id| match history.launches.get(&id)? {
             _ if history.process(id) != Process::Ready => None,
@@ -162,7 +177,7 @@ impl Situation<'_> {
         let problem = running
             .find_map(problem)
             .filter(|_| self.needs_migration_quorum())?;
-        Some((Step::RestartControllers(setup), problem))
+        Some((vec![Step::RestartControllers(setup)], problem))
     }
 
     /// Returns true if the active controller does not compare ZooKeeper with its log.

@@ -147,7 +147,10 @@ impl History {
     pub(super) fn observe(&mut self, manifest: &Manifest, phase: Phase, running: &[Launch]) {
         let is_behind = self.is_behind(manifest, phase);
         if is_behind && self.goal() == Goal::RollBack {
+            // The rollback may not have reached the brokers' directories.
+            let written = self.attempt.written.clone();
             self.change_goal(manifest, Goal::Migrate);
+            self.attempt.written.extend(written);
         }
         self.adopt(manifest, running);
         if is_behind {

@@ -21,8 +21,8 @@ impl Situation<'_> {
         if starts_nodes && self.has_lost_majority() {
             return vec![Step::Resume(Group::Controllers)];
         }
-        if let Some((step, _)) = self.quorum_repair() {
-            return vec![step];
+        if let Some((steps, _)) = self.quorum_repair(starts_nodes) {
+            return steps;
         }
         let mut steps = Vec::new();
         if starts_nodes && !self.stale_registrations().is_empty() {
@@ -70,7 +70,7 @@ impl Situation<'_> {
         if self.has_lost_majority() {
             return "a majority of the controllers is not accepting connections".to_owned();
         }
-        if let Some((_, problem)) = self.quorum_repair() {
+        if let Some((_, problem)) = self.quorum_repair(true) {
             return problem;
         }
         let (mut down, mut stale) = (Vec::new(), Vec::new());

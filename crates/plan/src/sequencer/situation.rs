@@ -129,7 +129,7 @@ impl Situation<'_> {
             };
         }
         if self.observation.controllers.is_none()
-            && self.history.remaining().contains(&apache::RELEASE)
+            && (self.history.remaining().contains(&apache::RELEASE) || self.is_after_release())
             && !self.needs_migration_quorum()
         {
             // The rollback reads the phase from the controllers' directories.

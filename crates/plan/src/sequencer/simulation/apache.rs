@@ -13,7 +13,7 @@ use super::runs::{GOALS, migrated, seeds};
 use crate::sequencer::step::Setup;
 use crate::sequencer::{
     Action, ApacheProcess, Check, Effect, Ending, Goal, Input, Launch, MigrationState, Operation, Rejection,
-    Remedy,
+    Remedy, Task,
 };
 use crate::{ControllerKind, Method, Program, Stage};
 
@@ -289,6 +289,24 @@ fn controllers_that_run_again_are_stopped_before_the_release() {
     assert_eq!(driver.run(Goal::RollBack), Ok(None));
     driver.cluster.processes = processes;
     driver.assert_reaches(Goal::RollBack);
+}
+
+#[test]
+fn second_takeover_in_a_rollback_is_released_too() {
+    for is_running in [true, false] {
+        let mut driver = after_takeover();
+        let cluster = driver.cluster.clone();
+        driver.kill_before = Some(|it| matches!(it, Effect::Execute(Action::Run(Task::Undo, _))));
+        assert_eq!(driver.run(Goal::RollBack), Ok(None));
+        (driver.cluster.processes, driver.cluster.phase) = (cluster.processes, cluster.phase);
+        driver.cluster.zookeeper_controller = None;
+        driver.advance(5000);
+        for id in driver.cluster.voters().into_iter().filter(|_| !is_running) {
+            driver.cluster.kill(id);
+        }
+        driver.advance(1000);
+        driver.assert_reaches(Goal::RollBack);
+    }
 }
 
 #[test]

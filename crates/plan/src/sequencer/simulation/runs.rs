@@ -34,7 +34,7 @@ impl Driver {
     pub(super) fn finish(&mut self, goal: Goal) -> Ending {
         let ending = self.run(goal).unwrap().unwrap();
         let last = &self.effects[self.effects.len().saturating_sub(30)..];
-        assert_eq!(self.cluster.violation, None, "{last:?}");
+        assert_eq!(self.cluster.violation, None, "{}: {last:?}", self.transcript());
         ending
     }
 
