@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use anyhow::{bail, ensure};
 use clap::Args;
 use kraft_bridge_config::View;
-use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::{Node, Plan, Program};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_rehearsal::{Installation, rehearse};
 use kraft_bridge_site::containers;
@@ -35,8 +36,9 @@ pub(crate) struct Rehearse {
     plan: PlanArgs,
     /// Installation of the target Kafka release. Only its libs directory is used. Omit it if the plan has the
     /// archive of that release, or is for containers, which are rehearsed in a temporary container of the target image.
+    /// Repeat it with Kafka 3.9 to load the controllers' plugins on that release too.
     #[arg(long, value_name = "DIR")]
-    kafka_home: Option<PathBuf>,
+    kafka_home: Vec<PathBuf>,
     /// Run the plugins that `plan` has copied from the brokers' hosts on this host, as your user.
     #[arg(long)]
     trust_plugins: bool,
@@ -48,7 +50,7 @@ pub(crate) struct Rehearse {
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
-        let unpacked;
+        let (mut homes, mut unpacked) = (self.kafka_home, Vec::new());
         let fleet = Fleet::load(&plan)?;
         let plugins = fleet
             .iter()
@@ -60,25 +62,34 @@ impl Rehearse {
             "the rehearsal would run copies of the brokers' plugins on this host: {plugins}; add \
              --trust-plugins if you trust every user who can write them"
         );
-        let home = match (&self.kafka_home, Deployment::load(&plan)?) {
-            (Some(home), None) => home,
-            (None, Some(deployment)) => return rehearse_in_container(&plan, &deployment, out),
-            (Some(_), Some(_)) => bail!("this plan is rehearsed in its target image; remove --kafka-home"),
-            (None, None) if let Some(fleet) = &fleet => {
-                unpacked = tempfile::tempdir()?;
-                &fleet.unpack_target(&plan, unpacked.path())?
+        if let Some(deployment) = Deployment::load(&plan)? {
+            ensure!(
+                homes.is_empty(),
+                "this plan is rehearsed in its target image; remove --kafka-home"
+            );
+            return rehearse_in_container(&plan, &deployment, out);
+        }
+        if let Some(fleet) = fleet.as_ref().filter(|_| homes.is_empty()) {
+            let bridge = plan.has_plugins_on_bridge().then_some(Program::KafkaBridge);
+            for program in [Program::KafkaNew].into_iter().chain(bridge) {
+                let directory = tempfile::tempdir()?;
+                homes.push(fleet.unpack(&plan, program, directory.path())?);
+                unpacked.push(directory);
             }
-            (None, None) => bail!(
-                "--kafka-home is missing; pass the directory of Kafka {}",
-                plan.manifest.release
-            ),
+        }
+        let release = plan.manifest.release;
+        let (kafka, earlier) = match &homes[..] {
+            [] => bail!("--kafka-home is missing; pass the directory of Kafka {release}"),
+            [home] => (home, None),
+            [home, earlier] => (home, Some(Installation::find(earlier, Release::V3_9)?)),
+            _ => bail!("pass --kafka-home at most twice: for Kafka {release}, and then for Kafka 3.9"),
         };
-        let kafka = Installation::find(home, plan.manifest.release)?;
+        let kafka = Installation::find(kafka, release)?;
         if !self.checked && !is_clear(&plan, out)? {
             return Ok(Outcome::ProblemsFound);
         }
         let view_of = |node: &Node| fleet.as_ref().map_or(View::LOCAL, |it| it.view_of(&plan, node));
-        let report = rehearse(&plan, &kafka, &view_of, &mut |check| {
+        let report = rehearse(&plan, &kafka, earlier.as_ref(), &view_of, &mut |check| {
             if out.is_json() { Ok(()) } else { out.print(check) }
         })?;
         out.print(&report)?;

@@ -14,6 +14,7 @@ use derive_more::Display;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, PRINCIPAL_BUILDER_CLASS};
 use kraft_bridge_config::providers::{Provider, references};
+use kraft_bridge_metadata::release::Release;
 use serde::{Deserialize, Serialize};
 
 use crate::check::classes::{is_custom, named};
@@ -66,6 +67,13 @@ impl Manifest {
 }
 
 impl Plan {
+    /// Returns true if the controllers load a plugin on Kafka 3.9, and later on another release.
+    pub fn has_plugins_on_bridge(&self) -> bool {
+        self.manifest.migrates_with_apache()
+            && self.manifest.release > Release::V3_9
+            && self.required_plugin().is_some()
+    }
+
     /// Returns why kraft-bridge cannot replace the plan's controllers in migration mode; `None` if it can.
     pub fn required_plugin(&self) -> Option<String> {
         self.manifest.controllers().find_map(|node| {

@@ -296,12 +296,12 @@ impl Plan {
 
     /// Returns the command that rehearses the plan.
     pub fn rehearse_command(&self) -> String {
-        let home = (!self.manages_nodes()).then_some(" --kafka-home DIR");
-        format!(
-            "kraft-bridge rehearse {}{}",
-            quoted(&self.path),
-            home.unwrap_or("")
-        )
+        let homes = match self.manages_nodes() {
+            true => "",
+            false if self.has_plugins_on_bridge() => " --kafka-home DIR --kafka-home DIR_OF_3.9",
+            false => " --kafka-home DIR",
+        };
+        format!("kraft-bridge rehearse {}{homes}", quoted(&self.path))
     }
 
     /// Returns the controllers' addresses, as `kafka://host:port,…`.

@@ -53,6 +53,8 @@ pub struct Installation {
 
 /// Creates the commands that start the JVMs of one rehearsal.
 pub(super) struct Launcher {
+    /// The version of Kafka.
+    pub(super) version: String,
     java: PathBuf,
     arguments: Vec<OsString>,
 }
@@ -84,6 +86,11 @@ impl Installation {
         let required = if line >= Some((4, 0)) { 17 } else { 11 };
         let java = find_java(required)?;
         Ok(Installation { version, libs, java })
+    }
+
+    /// Returns true for Kafka 3.9.
+    pub(super) fn is_bridge(&self) -> bool {
+        apache_version(&self.version).map(KafkaVersion::line) == Some(Release::V3_9.line())
     }
 
     /// Writes the JVM's own files to `scratch`. `options` precede the options that isolate the JVM, which therefore win.
@@ -124,6 +131,7 @@ impl Installation {
         class_path.push(scratch.write("inspector.jar", inspector::JAR)?);
         arguments.extend(["-cp".into(), class_path]);
         Ok(Launcher {
+            version: self.version.clone(),
             java: self.java.clone(),
             arguments,
         })

@@ -26,7 +26,7 @@ use std::process::Command;
 use anyhow::{Context, bail};
 use kraft_bridge_config::{KafkaConfig, View};
 use kraft_bridge_observe::source::{CapturedCluster, Source};
-use kraft_bridge_plan::{Manifest, Method, Node, Plan};
+use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_terminal::signal::interruption;
 
@@ -37,7 +37,8 @@ use self::sandbox::{Sandbox, SandboxNode};
 use self::scratch::Scratch;
 
 /// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
-/// runtime. `view_of` returns the place of each node's stores.
+/// runtime. `view_of` returns the place of each node's stores. The controllers' plugins are also loaded on the
+/// `earlier` release.
 ///
 /// # Errors
 ///
@@ -45,11 +46,12 @@ use self::scratch::Scratch;
 pub fn rehearse(
     plan: &Plan,
     kafka: &Installation,
+    earlier: Option<&Installation>,
     view_of: &dyn Fn(&Node) -> View,
     on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
 ) -> anyhow::Result<Report> {
     let mut captured = Source::for_plan(plan).read()?;
-    let mut omitted = unrehearsed_steps(&plan.manifest);
+    let mut omitted = unrehearsed_steps(plan, earlier, view_of);
     let all = nodes::load(plan, &mut captured.cluster, view_of)?;
     let started = nodes::select(&all, &mut omitted);
     started.iter().try_for_each(|node| node.require_stores())?;
@@ -71,12 +73,14 @@ pub fn rehearse(
     let nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
     sandbox.guard(&nodes, &captured.cluster, &options)?;
     write_nodes(plan, &scratch, &nodes, &captured)?;
-    let launcher = kafka.launcher(
-        &scratch,
-        &sandbox.hosts_file(),
-        options,
-        variable("CLASSPATH").into(),
-    )?;
+    let launcher = |it: &Installation| {
+        it.launcher(
+            &scratch,
+            &sandbox.hosts_file(),
+            options.clone(),
+            variable("CLASSPATH").into(),
+        )
+    };
 
     let running = Cluster {
         plan,
@@ -85,7 +89,8 @@ pub fn rehearse(
         sandbox: &sandbox,
         planned: &all,
         nodes: &nodes,
-        launcher: &launcher,
+        launcher: &launcher(kafka)?,
+        earlier: earlier.map(launcher).transpose()?,
         scratch: &scratch,
         processes: BTreeMap::new(),
         leader: None,
@@ -107,8 +112,22 @@ pub fn rehearse(
 }
 
 /// Returns the parts of the plan that no rehearsal covers.
-fn unrehearsed_steps(manifest: &Manifest) -> BTreeSet<String> {
+fn unrehearsed_steps(
+    plan: &Plan,
+    earlier: Option<&Installation>,
+    view_of: &dyn Fn(&Node) -> View,
+) -> BTreeSet<String> {
+    let manifest = &plan.manifest;
+    let has_own_class_path = |node| view_of(node).variable("CLASSPATH") != plan.view.variable("CLASSPATH");
     let steps = [
+        (
+            manifest.nodes.iter().any(has_own_class_path),
+            "the class paths that differ from the first broker's",
+        ),
+        (
+            plan.has_plugins_on_bridge() && !earlier.is_some_and(Installation::is_bridge),
+            "the controllers' plugins on Kafka 3.9",
+        ),
         (
             manifest.method == Method::Online,
             "the rolling restarts and their intermediate files; only the final files were checked",

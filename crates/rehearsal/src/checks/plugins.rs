@@ -10,6 +10,7 @@ use kraft_bridge_protocol::text::short_list;
 
 use super::{Cluster, node_list};
 use crate::inspector::{Inspected, Inspection, inspect};
+use crate::java::Launcher;
 use crate::nodes::{PlannedNode, settings};
 use crate::process::excerpt;
 use crate::report::{Check, Status};
@@ -27,14 +28,27 @@ struct Plugin {
 }
 
 impl Cluster<'_> {
-    /// Returns one check for each plugin with problems, and one for all others.
     pub(super) async fn check_plugins(&self) -> anyhow::Result<Vec<Check>> {
+        let mut checks = self.load_plugins(self.launcher, self.planned.iter()).await?;
+        if let Some(launcher) = &self.earlier {
+            let controllers = self.planned.iter().filter(|it| it.config.roles.controller);
+            checks.extend(self.load_plugins(launcher, controllers).await?);
+        }
+        Ok(checks)
+    }
+
+    /// Returns one check for each plugin with problems, and one for all others.
+    async fn load_plugins(
+        &self,
+        launcher: &Launcher,
+        nodes: impl Iterator<Item = &PlannedNode>,
+    ) -> anyhow::Result<Vec<Check>> {
         let jaas = self.plan.view.system_property("java.security.auth.login.config");
         let jaas = jaas
             .map(|path| self.plan.view.path(path.as_ref()))
             .or(self.plan.existing_zookeeper_jaas());
         let mut plugins = BTreeMap::<Plugin, Vec<&PlannedNode>>::new();
-        for node in self.planned {
+        for node in nodes {
             let modules = jaas.as_deref().and_then(|file| login_modules(node, file));
             for plugin in classes(node).into_iter().chain(modules) {
                 plugins.entry(plugin).or_default().push(node);
@@ -47,17 +61,27 @@ impl Cluster<'_> {
             .keys()
             .map(|plugin| plugin.inspection.clone())
             .collect_vec();
-        let results = inspect(self.launcher, self.scratch, NAME, &inspections).await?;
+        let results = inspect(
+            launcher,
+            self.scratch,
+            &format!("{NAME}-{}", launcher.version),
+            &inspections,
+        )
+        .await?;
         let (mut checks, mut loaded) = (Vec::new(), Vec::new());
         for ((plugin, nodes), result) in plugins.iter().zip(results) {
             match (result.status, &plugin.inspection) {
                 (Status::Passed, Inspection::Class { name, .. }) => loaded.extend(name.rsplit('.').next()),
                 (Status::Passed, _) => loaded.push(plugin.description.as_str()),
-                _ => checks.push(plugin.problem(nodes, &result)),
+                _ => checks.push(plugin.problem(&launcher.version, nodes, &result)),
             }
         }
         if !loaded.is_empty() {
-            let message = format!("this installation loads {}", short_list(loaded.iter().unique()));
+            let message = format!(
+                "Kafka {} loads {}",
+                launcher.version,
+                short_list(loaded.iter().unique())
+            );
             checks.push(Check::new(NAME, Status::Passed, message));
         }
         Ok(checks)
@@ -65,7 +89,7 @@ impl Cluster<'_> {
 }
 
 impl Plugin {
-    fn problem(&self, nodes: &[&PlannedNode], result: &Inspected) -> Check {
+    fn problem(&self, version: &str, nodes: &[&PlannedNode], result: &Inspected) -> Check {
         let subject = format!(
             "{} on {}",
             self.description,
@@ -78,12 +102,12 @@ impl Plugin {
         };
         let check = if result.status == Status::Failed && self.is_loaded_by_kafka {
             let message = format!(
-                "this installation cannot use {subject}; add a build for this release to {place}, here and on the \
-                 nodes, or remove the setting"
+                "Kafka {version} cannot use {subject}; add a build for this release and its libraries to {place}, \
+                 here and on the nodes, or remove the setting"
             );
             Check::failed(NAME, message, file)
         } else {
-            let message = format!("{subject} may not work with this installation; test it with this release");
+            let message = format!("{subject} may not work with Kafka {version}; test it with this release");
             Check::new(NAME, Status::NotChecked, message)
         };
         Check {

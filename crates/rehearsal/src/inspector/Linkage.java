@@ -118,7 +118,9 @@ final class Linkage {
     }
 
     private static boolean isKafkaName(String name) {
-        return name.startsWith("kafka.") || name.startsWith("org.apache.kafka.") || name.startsWith("scala.");
+        // Plugins that are written in Scala expect the last one from Kafka, which has dropped it in 4.0.
+        return name.startsWith("kafka.") || name.startsWith("org.apache.kafka.") || name.startsWith("scala.")
+            || name.startsWith("com.fasterxml.jackson.module.scala.");
     }
 
     private ClassFile read(String name) throws IOException {

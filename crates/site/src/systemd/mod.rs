@@ -136,12 +136,12 @@ impl Fleet {
 
     /// Returns the view of the broker that a node is, or is modeled on.
     pub fn view_of(&self, plan: &Plan, node: &Node) -> View {
-        self.view(&plan.hosts(), Some(definition::template(plan, node)))
+        self.view(&plan.hosts(), Some(self.template(plan, node)))
     }
 
-    /// Unpacks the target release into an empty directory of this host, and returns its home.
-    pub fn unpack_target(&self, plan: &Plan, directory: &Path) -> anyhow::Result<PathBuf> {
-        let archive = self.archive(plan, Program::KafkaNew)?;
+    /// Unpacks a release into an empty directory of this host, and returns its home.
+    pub fn unpack(&self, plan: &Plan, program: Program, directory: &Path) -> anyhow::Result<PathBuf> {
+        let archive = self.archive(plan, program)?;
         archive.unpack(open(archive)?, directory)
     }
 

@@ -31,7 +31,7 @@ fn opa_and_plugins_are_enforced_in_rollback_and_migration() {
         &migration.run(&format!("{arguments} --source-release 3.6.2 --dynamic-quorum"), 0),
         "by Apache Kafka 3.9, because",
     );
-    migration.rehearse();
+    plugins::rehearse(&mut migration);
     let (load, mut probe) = (
         migration.cluster.clients.start_plain_load().unwrap(),
         Probe::start(&migration),

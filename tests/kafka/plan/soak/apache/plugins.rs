@@ -4,12 +4,13 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
+use itertools::Itertools;
 use kraft_bridge_harness::install::opa;
 use kraft_bridge_harness::process::java;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Process, Product, Properties, free_port, libs};
+use kraft_bridge_harness::{HookedOptions, Process, Product, Properties, free_port, kafka_home, libs};
 
-use super::CONTROLLERS;
+use super::{CONTROLLERS, assert_contains};
 use crate::fresh_dir;
 use crate::plan::migration::Migration;
 
@@ -84,6 +85,33 @@ pub(super) fn use_opa(migration: &mut Migration) -> Process {
     cluster.start_brokers().unwrap();
     cluster.clients.wait_until_in_sync().unwrap();
     server
+}
+
+/// Rehearses the plan on both releases, and then without the library that the authorizer expects from Kafka.
+pub(super) fn rehearse(migration: &mut Migration) {
+    let (target, bridge) = (
+        migration.cluster.rehearse_arguments().unwrap(),
+        kafka_home(KAFKA_3_9).unwrap(),
+    );
+    let output = migration.run(&format!("{target} --kafka-home {}", bridge.display()), 0);
+    assert_contains(&output, &format!("Kafka {KAFKA_3_9} loads"));
+
+    let complete = migration.cluster.options.class_path.take().unwrap();
+    let (classes, libraries) = complete.split_once(':').unwrap();
+    let jars = fs::read_dir(libraries.trim_end_matches('*'))
+        .unwrap()
+        .map(|it| it.unwrap().path().display().to_string());
+    let others = jars.filter(|it| !it.contains("jackson-module-scala")).join(":");
+    migration.cluster.options.class_path = Some(format!("{classes}:{others}"));
+    let output = migration.run(&target, 1);
+    for expected in [
+        "cannot use org.openpolicyagent",
+        "jackson.module.scala",
+        "plugins on Kafka 3.9",
+    ] {
+        assert_contains(&output, expected);
+    }
+    migration.cluster.options.class_path = Some(complete);
 }
 
 /// A client whose requests the plugins must reject.
