@@ -172,7 +172,9 @@ fn changes_in_the_takeover_and_in_a_rollback_by_hand_are_reported() {
         &migration.cluster,
         "apply plan --hook ./hook --timeout 1m --until Record",
     );
-    migration.plan("online", "--controllers apache");
+    let launcher = fs::read_to_string(cluster.dir.join("programs/kafka-bridge")).unwrap();
+    migration.write_script("programs/kafka-new", &launcher);
+    migration.plan("online", "--controllers apache --release-version 3.9");
     migration.run(&format!("{APPLY} --until Compare"), 1);
     migration.admin(
         Tool::Configs,
@@ -212,6 +214,24 @@ fn changes_in_the_takeover_and_in_a_rollback_by_hand_are_reported() {
     migration.run(&format!("{ROLLBACK} --accept rollback-loses-metadata"), 0);
     assert_eq!(migration.starts_of(3000).len(), 3);
     cluster.clients.wait_until_in_sync().unwrap();
+
+    assert_contains(&migration.run(takeover, 1), "paused at step");
+    delete_and_restore_marker(&migration);
+    migration.apply();
+    assert_contains(&migration.run("status plan", 0), "finalized");
+    migration.run("verify plan", 0);
+    cluster.clients.check_unchanged().unwrap();
+}
+
+/// Deletes `/migration`, and follows the advice of `status`.
+fn delete_and_restore_marker(migration: &Migration) {
+    let znodes = &migration.cluster.znodes;
+    znodes.delete("/kafka/migration").unwrap();
+    let status = migration.try_run("status plan").1;
+    let (_, advice) = status.split_once("create /migration '").unwrap();
+    znodes
+        .create("/kafka/migration", advice.split('\'').next().unwrap())
+        .unwrap();
 }
 
 /// Restarts the controllers with another identity, so that ZooKeeper denies their writes. Returns the earlier launcher.

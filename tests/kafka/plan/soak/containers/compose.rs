@@ -7,8 +7,8 @@ use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
     APPLY, ENTRYPOINT_FAILED, FAILING_IMAGE, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC,
     WORKING_IMAGE, abandon_hand_over, assert_contains, assert_exit_fails_at_once,
-    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version, wait_for_output,
-    wait_until_rejected,
+    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version,
+    roll_back_and_migrate_with_apache, wait_for_output, wait_until_rejected,
 };
 
 const PROJECT: &str = "--compose compose.yaml";
@@ -242,22 +242,9 @@ fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
 #[ignore = "soak test"]
 fn apache_controllers_roll_back_and_migrate() {
     let host = Host::start("compose-apache", "cp-kafka");
-    let mut traffic = Traffic::start(&host, "apache", SENDS);
-    host.kraft_bridge(
-        &format!("{PLAN_ONLINE} --controllers apache --image 3.9=kraft-bridge-test/cp-kafka:7.9.0"),
-        0,
-    );
-    assert_contains(
-        &host.kraft_bridge(&format!("{APPLY} --limit 3"), 1),
-        "paused at step",
-    );
-    host.kraft_bridge("status plan --wait parity --timeout 4m", 0);
-    assert_version(&host, &["controller-3000"], KAFKA_3_9);
-    host.kraft_bridge(ROLLBACK, 0);
-    traffic.wait_for_progress();
-
-    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
-    let sends = traffic.finish();
+    let sends = roll_back_and_migrate_with_apache(&host, PLAN_ONLINE, || {
+        assert_version(&host, &["controller-3000"], KAFKA_3_9)
+    });
     assert_result_survives_down(&host);
     assert_served(&host, &[sends]);
     assert_version(&host, &["kafka-1", "controller-3000"], KAFKA_NEWEST);

@@ -10,8 +10,8 @@ use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
     APPLY, ENTRYPOINT_FAILED, FAILING_IMAGE, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC,
     WORKING_IMAGE, abandon_hand_over, assert_contains, assert_exit_fails_at_once,
-    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version, wait_for_output,
-    wait_until_rejected,
+    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version,
+    roll_back_and_migrate_with_apache, wait_for_output, wait_until_rejected,
 };
 
 const CLAIMS: &str =
@@ -171,6 +171,20 @@ fn dual_write_is_rolled_back_after_the_set_was_recreated() {
 
     assert_served(&host, &[sends]);
     assert_version(&host, 2, KAFKA_3_9);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn apache_controllers_roll_back_and_migrate_a_set() {
+    let host = Host::start("kubernetes-apache", "cp-chart");
+    let sends = roll_back_and_migrate_with_apache(
+        &host,
+        "plan --statefulset cp-kafka --method online --output plan",
+        || assert_version(&host, 5, KAFKA_3_9),
+    );
+    assert_served(&host, &[sends]);
+    assert_version(&host, 5, KAFKA_NEWEST);
+    assert_no_temporary_pod(&host);
 }
 
 /// Runs a command until `is_done`, and deletes up to three random pods meanwhile. A check may fail while a node is

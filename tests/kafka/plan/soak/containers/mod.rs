@@ -11,6 +11,7 @@ use std::time::Duration;
 use kraft_bridge_harness::{pause, timed, wait_for};
 
 use self::host::Host;
+use self::traffic::{Acknowledged, SENDS, Traffic};
 
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
 const APPLY: &str = "apply plan --timeout 8m";
@@ -113,4 +114,28 @@ fn assert_exit_fails_at_once(host: &Host, target: &str) {
         elapsed < Duration::from_mins(15),
         "`apply` waited for its timeout"
     );
+}
+
+/// Rolls back from dual write with Apache Kafka's controllers, and then migrates with them, under traffic.
+fn roll_back_and_migrate_with_apache(
+    host: &Host,
+    plan: &str,
+    check_dual_write: impl FnOnce(),
+) -> Acknowledged {
+    let mut traffic = Traffic::start(host, "apache", SENDS);
+    host.kraft_bridge(
+        &format!("{plan} --controllers apache --image 3.9=kraft-bridge-test/cp-kafka:7.9.0"),
+        0,
+    );
+    assert_contains(
+        &host.kraft_bridge(&format!("{APPLY} --until Record"), 1),
+        "paused at step",
+    );
+    host.kraft_bridge("status plan --wait parity --timeout 4m", 0);
+    check_dual_write();
+    host.kraft_bridge(ROLLBACK, 0);
+    traffic.wait_for_progress();
+
+    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    traffic.finish()
 }

@@ -63,7 +63,7 @@ fn plan_fails_early_and_rollback_keeps_the_bridge_release() {
 
 #[test]
 #[ignore = "soak test"]
-fn apache_controller_rolls_back_and_migrates() {
+fn apache_controller_rolls_back_and_migrates_through_ansible() {
     let cluster = Cluster::start(
         "systemd-apache",
         SystemdOptions {
@@ -76,7 +76,7 @@ fn apache_controller_rolls_back_and_migrates() {
         [KAFKA_3_9, KAFKA_NEWEST].map(archive_option).join(" "),
     );
     cluster.kraft_bridge(&format!(
-        "plan --ssh admin@{HOST} {archives} --method online --controllers apache --output plan"
+        "plan --ansible hosts/inventory {archives} --method online --controllers apache --output plan"
     ));
     cluster.reach_confirmation();
     assert_eq!(Jvm::of_unit(&cluster, HOST, CONTROLLER_UNIT).version, KAFKA_3_9);
