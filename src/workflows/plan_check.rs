@@ -124,9 +124,8 @@ pub(crate) fn check_plan_with(
     } = Basis::read(plan, &source, is_live)?;
 
     // After the migration, the ensemble may be gone.
-    let sessions = metadata
-        .is_some()
-        .then(|| check_sessions(plan, &source, is_live, is_started));
+    let is_finalized = metadata.is_none();
+    let sessions = (!is_finalized).then(|| check_sessions(plan, &source, is_live, is_started));
     let mut rest = check::plan(plan, &cluster, &local_hosts(plan), is_started);
     if is_live {
         rest.extend(unapplied_settings(plan).into_values().flatten());
@@ -172,9 +171,11 @@ pub(crate) fn check_plan_with(
     }
     groups.extend(sessions.map(|(findings, skipped)| (zookeeper_sessions::CHECK, findings, skipped)));
 
-    // Later, each run checks the programs that it still needs.
-    if let Some(fleet) = Fleet::load(plan)?.filter(|_| !is_started) {
-        let (findings, changes) = fleet.preflight(plan);
+    // Once a plan has changed the hosts, each run checks the programs that it still needs.
+    if let Some(fleet) = Fleet::load(plan)?
+        && (!is_started || !fleet.has_peers() && journal::read(plan)?.is_empty())
+    {
+        let (findings, changes) = fleet.preflight(plan, is_finalized);
         report.hosts = changes;
         groups.push(("hosts", findings, None));
     }

@@ -21,7 +21,7 @@ pub struct View {
 
 #[derive(Debug)]
 struct Container {
-    root: PathBuf,
+    roots: Vec<PathBuf>,
     environment: Secret<BTreeMap<String, String>>,
 }
 
@@ -32,21 +32,22 @@ impl View {
         route: Route::DIRECT,
     };
 
-    /// Creates a view that prefers the copies of a container's files below `root`, and the variables in `environment`.
-    /// Connections fail until [`View::route`] is set.
-    pub fn container(root: PathBuf, environment: BTreeMap<String, String>) -> View {
+    /// Creates a view that prefers the copies of a container's files below the first of `roots` that has each, and the
+    /// variables in `environment`. Connections fail until [`View::route`] is set.
+    pub fn container(roots: Vec<PathBuf>, environment: BTreeMap<String, String>) -> View {
         let environment = Secret(environment);
         View {
-            container: Some(Arc::new(Container { root, environment })),
+            container: Some(Arc::new(Container { roots, environment })),
             route: Route::closed(),
         }
     }
 
     /// Returns the location of a file that a configuration names: its copy if there is one, else `named`.
     pub fn path(&self, named: &Path) -> PathBuf {
-        let copy = || Some(self.container.as_ref()?.root.join(named.strip_prefix("/").ok()?));
+        let roots = self.container.iter().flat_map(|it| &it.roots);
+        let mut copies = roots.filter_map(|root| Some(root.join(named.strip_prefix("/").ok()?)));
         // An inaccessible copy must cause an error, since this host may have an unrelated file of that name.
-        let copy = copy().filter(|copy| copy.try_exists().unwrap_or(true));
+        let copy = copies.find(|copy| copy.try_exists().unwrap_or(true));
         copy.unwrap_or_else(|| named.to_owned())
     }
 
@@ -86,7 +87,10 @@ mod tests {
         let variables = [("HOME", "/container"), ("KAFKA_OPTS", "-Dview.test=1")];
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
 
-        let view = View::container(root.path().to_owned(), variables.into());
+        let view = View::container(
+            vec![root.path().join("empty"), root.path().to_owned()],
+            variables.into(),
+        );
 
         let file = Properties::decode(Path::new("file"), FILE.as_bytes()).unwrap();
         assert_eq!(file.resolved(&view).get("key"), Some("made-up /container"));
@@ -108,7 +112,7 @@ mod tests {
 
     #[test]
     fn client_keeps_the_view_of_its_file() {
-        let view = View::container("/copies".into(), BTreeMap::new());
+        let view = View::container(vec!["/copies".into()], BTreeMap::new());
         let file = Properties::default().resolved(&view);
         let keys = [
             ("security.protocol", "SSL"),

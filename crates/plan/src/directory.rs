@@ -134,7 +134,7 @@ impl Plan {
         };
         if plan.has_containers() {
             plan.manifest.can_hand_over = true;
-            plan.view = View::container(plan.containers().join(Plan::VIEW), Default::default());
+            plan.view = View::container(vec![plan.containers().join(Plan::VIEW)], Default::default());
         }
         Ok(plan)
     }

@@ -54,13 +54,26 @@ pub(super) fn detect(request: &PlanRequest, files: &[BrokerFile]) -> Option<Prop
         .map(RunningConfig::properties)
 }
 
-/// Returns the generated files, the plan that has the settings of the running nodes too, and the phase.
-pub(super) fn adopt(
+/// The state of a migration that has begun.
+pub(super) struct Begun<'a> {
+    adoption: Adoption<'a>,
+    quorum: QuorumState,
+    voters: Voters,
+    processes: Vec<Option<ApacheProcess>>,
+    /// The controllers' settings.
+    running: BTreeMap<NodeId, RunningConfig>,
+    zookeeper: Document,
+    /// The metadata in the source of truth.
+    pub(super) cluster: LegacyCluster,
+}
+
+/// Reads the quorum that `node` connects to. The `files` need not include those of all brokers.
+pub(super) fn read<'a>(
     request: &PlanRequest,
-    files: &[BrokerFile],
+    files: &'a [BrokerFile],
     node: Properties,
     zookeeper_jaas: Option<&Path>,
-) -> anyhow::Result<(Generated, Draft, Phase)> {
+) -> anyhow::Result<Begun<'a>> {
     let view = &request.view;
     let connect = request.from.as_deref().map(|from| {
         from.strip_prefix(SCHEME)
@@ -97,7 +110,29 @@ pub(super) fn adopt(
     adoption.complete(&mut running);
     let zookeeper = adoption.zookeeper(&Vec::from_iter(running.values()), connect)?;
     let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas, view)?;
+    Ok(Begun {
+        adoption,
+        quorum,
+        voters,
+        processes,
+        running,
+        zookeeper,
+        cluster,
+    })
+}
 
+/// Returns the generated files, the plan that has the settings of the running nodes too, and the phase.
+pub(super) fn adopt(request: &PlanRequest, begun: Begun<'_>) -> anyhow::Result<(Generated, Draft, Phase)> {
+    let Begun {
+        adoption,
+        quorum,
+        voters,
+        processes,
+        mut running,
+        zookeeper,
+        cluster,
+    } = begun;
+    let view = &request.view;
     let kind = controller_kind(request, &quorum, &processes)?;
     let mut options = options(request, &quorum, voters, &running, kind)?;
     options.has_dynamic_quorum |= adoption.has_dynamic_quorum();

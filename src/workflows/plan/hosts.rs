@@ -8,14 +8,14 @@ use anyhow::{Context, anyhow, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_config::legacy::listener_protocols;
-use kraft_bridge_config::{Properties, inter_broker_name};
+use kraft_bridge_config::{Properties, has_zookeeper_credentials, inter_broker_name};
 use kraft_bridge_files::atomic_file::replace;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_node::host::archive::Archive;
 use kraft_bridge_node::host::environment;
 use kraft_bridge_node::kafka::apache_version;
-use kraft_bridge_plan::generate::BrokerFile;
+use kraft_bridge_plan::generate::{Adoption, BrokerFile};
 use kraft_bridge_plan::{Host, Manifest, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
@@ -24,7 +24,7 @@ use kraft_bridge_site::systemd::{Access, Discovery, Fleet, config_of};
 use kraft_bridge_terminal::error_message;
 
 use super::controllers::{dedicated_ids, free_port};
-use super::{NewPlan, PlanRequest, draft, source, with_zookeeper_credentials, write};
+use super::{NewPlan, PlanRequest, adopt, draft, source, with_zookeeper_credentials, write};
 
 /// The options of `plan` for hosts.
 #[derive(Debug)]
@@ -77,55 +77,105 @@ pub(super) fn create(
 
 fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path) -> anyhow::Result<NewPlan> {
     discovery.add_named()?;
-    let (files, jaas) = read_brokers(request, &discovery.fleet, staged)?;
-    // A plan that adopts a migration finds the controllers in the files.
-    if files.iter().any(BrokerFile::uses_controllers) {
-        ensure!(
-            discovery.fleet.brokers().any(|(_, it)| !it.peers.is_empty()),
-            "the brokers already use controllers that no plan for hosts has installed; to adopt that \
-             migration, pass their files as --broker-config"
-        );
-    } else {
-        ensure!(request.has_method, "pass --method offline or --method online");
-        let (first, view) = (&request.broker_configs[0], &request.view);
-        let (config, jaas) = (
-            Properties::load(first, view)?,
-            with_zookeeper_credentials(jaas.as_deref(), view)?,
-        );
-        let cluster = source(first, request.from.clone(), jaas, view)?.read()?.cluster;
-        let hosts = registered(&cluster, &config)?;
-        discovery.add_cluster(cluster.cluster_id.as_deref(), &hosts)?;
-        if request.options.controllers.is_empty() {
-            let proposed = discovery.propose(&across_racks(&cluster, &hosts), &ensemble(&config)?);
-            let (ids, port) = (
-                dedicated_ids(&hosts.into_keys().collect_vec(), proposed.len()),
-                free_port(&discovery.ports())?,
-            );
-            let endpoints = proposed.iter().map(|host| Endpoint {
-                host: host.to_string(),
-                port,
-            });
-            request.options.controllers = ids.into_iter().zip(endpoints).collect();
+    discovery.add_controllers(request.options.controllers.values().map(|it| it.host.as_str()))?;
+    let (mut files, mut jaas) = read_nodes(request, discovery, staged)?;
+    if !has_begun(&files) || !discovery.fleet.has_peers() {
+        let cluster = read_cluster(request, &files, jaas.as_deref())?;
+        let config = Properties::load(&request.broker_configs[0], &request.view)?;
+        discovery.add_cluster(cluster.cluster_id.as_deref(), &registered(&cluster, &config)?)?;
+        // Controllers create this znode before any broker names them, and often run beside ZooKeeper.
+        if cluster.migration.is_some() && !has_begun(&files) {
+            discovery.add_controllers(zookeeper_hosts(&config).iter().map(|it| &**it))?;
+        }
+        (files, jaas) = read_nodes(request, discovery, staged)?;
+        if !has_begun(&files) {
+            ensure!(request.has_method, "pass --method offline or --method online");
+            if request.options.controllers.is_empty() {
+                request.options.controllers = propose(discovery, &cluster, &config)?;
+            }
         }
     }
-    let (files, jaas) = read_brokers(request, &discovery.fleet, staged)?;
     let version = discovery
         .fleet
         .brokers()
         .map(|(_, it)| apache_version(it.version.as_ref()?))
         .all_equal_value();
-    request.source_release = request.source_release.or(version.ok().flatten());
+    request.source_release = request.source_release.or(version
+        .ok()
+        .flatten()
+        .filter(|it| it.line() <= Release::V3_9.line()));
     let urls = discovery
         .fleet
         .brokers()
         .filter_map(|(id, it)| Some(format!("{id}={}", environment::metrics_url(it)?)));
     request.clients.discovered_metrics = urls.collect();
     let new = draft(request, files, jaas.as_deref())?;
-    discovery.place(&new.draft.manifest).map(|()| new)
+    discovery.place(&new.draft.manifest)?;
+    if new.adopted_in.is_some() {
+        discovery.require_units(&new.draft.manifest)?;
+    }
+    Ok(new)
 }
 
-/// Puts the brokers' files into `request`, and returns them with the JAAS file for ZooKeeper.
-fn read_brokers(
+fn has_begun(files: &[BrokerFile]) -> bool {
+    files.iter().any(BrokerFile::uses_controllers)
+}
+
+/// Reads the source of truth. ZooKeeper does not list the brokers in KRaft mode.
+fn read_cluster(
+    request: &PlanRequest,
+    files: &[BrokerFile],
+    jaas: Option<&Path>,
+) -> anyhow::Result<LegacyCluster> {
+    let jaas = with_zookeeper_credentials(jaas, &request.view)?;
+    Ok(match adopt::detect(request, files) {
+        Some(node) => adopt::read(request, files, node, jaas)?.cluster,
+        None => {
+            source(
+                &request.broker_configs[0],
+                request.from.clone(),
+                jaas,
+                &request.view,
+            )?
+            .read()?
+            .cluster
+        }
+    })
+}
+
+fn propose(
+    discovery: &mut Discovery,
+    cluster: &LegacyCluster,
+    config: &Properties,
+) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
+    let hosts = registered(cluster, config)?;
+    let proposed = discovery.propose(&across_racks(cluster, &hosts), &ensemble(config)?);
+    let ids = dedicated_ids(&hosts.into_keys().collect_vec(), proposed.len());
+    let port = free_port(&discovery.ports())?;
+    let endpoints = proposed.iter().map(|host| Endpoint {
+        host: host.to_string(),
+        port,
+    });
+    Ok(ids.into_iter().zip(endpoints).collect())
+}
+
+/// Like [`read_files`], after a search for the controllers of a migration that has begun.
+fn read_nodes(
+    request: &mut PlanRequest,
+    discovery: &mut Discovery,
+    directory: &Path,
+) -> anyhow::Result<(Vec<BrokerFile>, Option<PathBuf>)> {
+    let (files, jaas) = read_files(request, &discovery.fleet, directory)?;
+    let Some(node) = adopt::detect(request, &files) else {
+        return Ok((files, jaas));
+    };
+    let configured = Adoption::new(&files, node).controllers(&request.view);
+    discovery.add_controllers(configured.iter().map(|(_, it)| it.host.as_str()))?;
+    read_files(request, &discovery.fleet, directory)
+}
+
+/// Puts the brokers' files into `request`. Returns the files of all nodes, and the JAAS file for ZooKeeper.
+fn read_files(
     request: &mut PlanRequest,
     fleet: &Fleet,
     directory: &Path,
@@ -133,14 +183,16 @@ fn read_brokers(
     request.view = fleet.view(directory, None);
     request.broker_configs = fleet.brokers().map(|(id, _)| config_of(directory, id)).collect();
     let files = fleet
-        .brokers()
+        .processes()
         .map(|(id, _)| broker_file(fleet, directory, id))
         .try_collect()?;
-    let first = fleet
-        .brokers()
-        .next()
-        .and_then(|(id, _)| jaas_of(fleet, directory, id));
-    Ok((files, request.zookeeper_jaas.clone().or(first)))
+    Ok((
+        files,
+        request
+            .zookeeper_jaas
+            .clone()
+            .or_else(|| zookeeper_jaas(fleet, directory)),
+    ))
 }
 
 fn broker_file(fleet: &Fleet, directory: &Path, id: NodeId) -> anyhow::Result<BrokerFile> {
@@ -148,8 +200,16 @@ fn broker_file(fleet: &Fleet, directory: &Path, id: NodeId) -> anyhow::Result<Br
     Ok(BrokerFile::load(&config_of(directory, id), jaas.as_deref(), &view)?.with_id(id))
 }
 
+/// Returns the first JAAS file that has credentials for ZooKeeper, or is invalid. A broker in KRaft mode needs none.
+fn zookeeper_jaas(fleet: &Fleet, directory: &Path) -> Option<PathBuf> {
+    let mut files = fleet
+        .processes()
+        .filter_map(|(id, _)| jaas_of(fleet, directory, id));
+    files.find(|it| has_zookeeper_credentials(it, &fleet.view(directory, None)).unwrap_or(true))
+}
+
 fn jaas_of(fleet: &Fleet, directory: &Path, id: NodeId) -> Option<PathBuf> {
-    let (_, broker) = fleet.brokers().find(|(other, _)| *other == id)?;
+    let (_, broker) = fleet.processes().find(|(other, _)| *other == id)?;
     Some(copy_of(directory, id, &environment::jaas(broker)?)).filter(|copy| copy.exists())
 }
 
@@ -200,6 +260,10 @@ fn ensemble(config: &Properties) -> anyhow::Result<Vec<Host>> {
     {
         return Ok(Vec::new());
     }
+    Ok(zookeeper_hosts(config))
+}
+
+fn zookeeper_hosts(config: &Properties) -> Vec<Host> {
     let servers = config
         .get(ZOOKEEPER_CONNECT)
         .unwrap_or_default()
@@ -209,10 +273,10 @@ fn ensemble(config: &Properties) -> anyhow::Result<Vec<Host>> {
     let hosts = servers
         .map(str::trim)
         .map(|server| server.parse().map_or(server.to_owned(), |it: Endpoint| it.host));
-    Ok(hosts
+    hosts
         .filter(|host| !is_loopback(host))
         .filter_map(|host| host.parse().ok())
-        .collect())
+        .collect()
 }
 
 /// The part of `plan --refresh` that reads the hosts again. It does nothing for any other kind of plan.
@@ -241,7 +305,7 @@ impl HostRefresh {
             .access
             .iter()
             .try_for_each(|access| fleet.set_access(access.clone()))?;
-        let jaas = |fleet: &Fleet| fs::read(jaas_of(fleet, &plan.hosts(), fleet.brokers().next()?.0)?).ok();
+        let jaas = |fleet: &Fleet| fs::read(zookeeper_jaas(fleet, &plan.hosts())?).ok();
         // A file that differs from the broker's is from --zookeeper-jaas.
         let is_copy = fs::read(plan.zookeeper_jaas()).is_ok_and(|own| Some(own) == jaas(&fleet));
         let discovery = refresh.discovery.insert(Discovery::begin(fleet, &plan.hosts())?);

@@ -163,7 +163,7 @@ fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> 
     let view = &request.view;
     let jaas = with_zookeeper_credentials(jaas, view)?;
     let (generated, mut draft, adopted_in) = if let Some(node) = adopt::detect(request, &files) {
-        let (generated, draft, phase) = adopt::adopt(request, &files, node, jaas)?;
+        let (generated, draft, phase) = adopt::adopt(request, adopt::read(request, &files, node, jaas)?)?;
         (generated, draft, Some(phase))
     } else {
         let generated = generate(request, files, jaas)?;

@@ -14,12 +14,12 @@ use serde::{Deserialize, Serialize};
 
 use super::install::has_bridge;
 use super::ledger::{LEDGER, Ledger};
-use super::model::{BRIDGE_HOME, Broker, DROP_IN, Definition, Software, UNITS};
+use super::model::{BRIDGE_HOME, Broker, DROP_IN, Definition, Role, Software, UNITS};
 use super::process::listening_ports;
 use super::render::HOLD_DROP_IN;
 use super::service::Resolved;
 use super::systemctl::Properties;
-use super::{environment, java, render};
+use super::{dependencies, environment, java, render};
 use crate::kafka::apache_version;
 use crate::kafka::variables::LOG_DIR;
 
@@ -107,9 +107,13 @@ impl Readiness {
         self.paths.iter().try_for_each(|path| require_space(path, 0))?;
         ledger.require_unclaimed(definition, &resolved.files)?;
         let shown = Properties::of(&definition.unit)?;
-        match definition.controller() {
-            Some(_) => check_controller(definition, &resolved, &shown)?,
-            None => check_broker_unit(&definition.unit, &shown)?,
+        match &definition.role {
+            Role::Controller(_) => check_controller(definition, &resolved, &shown)?,
+            Role::AdoptedController { .. } => check_kept_unit(&definition.unit, &shown)?,
+            Role::Broker { adopted, .. } => {
+                check_kept_unit(&definition.unit, &shown)?;
+                require_independent(&definition.unit, &shown, adopted)?;
+            }
         }
         let user = user.unwrap_or(User {
             uid: OVERFLOW_ID,
@@ -201,7 +205,7 @@ fn check_old_release(broker: &Broker) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn check_broker_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {
+fn check_kept_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {
     let state = shown.get("LoadState");
     ensure!(
         state == "loaded",
@@ -216,6 +220,21 @@ fn check_broker_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {
             !fs::read_to_string(&path)?.contains("ExecStart="),
             "{} would take precedence over {DROP_IN}; give it a name that sorts earlier",
             path.display()
+        );
+    }
+    Ok(())
+}
+
+/// Fails if a broker's unit starts or needs one of the `controllers`.
+fn require_independent(unit: &str, shown: &Properties, controllers: &[String]) -> anyhow::Result<()> {
+    for other in dependencies::DIRECTIVES
+        .iter()
+        .flat_map(|name| shown.get(name).split_whitespace())
+    {
+        ensure!(
+            controllers.iter().all(|it| it != other),
+            "{unit} depends on {other}, which must remain stopped after a rollback; keep only `After={other}` in \
+             {unit}, and run `systemctl daemon-reload`"
         );
     }
     Ok(())

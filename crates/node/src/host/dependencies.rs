@@ -13,7 +13,7 @@ use super::render::ZOOKEEPER_DROP_IN;
 use super::systemctl::Properties;
 
 /// The directives through which one unit starts or stops another. `After=` alone has no such effect.
-const DIRECTIVES: [&str; 6] = ["Requires", "Requisite", "BindsTo", "PartOf", "Wants", "Upholds"];
+pub(super) const DIRECTIVES: [&str; 6] = ["Requires", "Requisite", "BindsTo", "PartOf", "Wants", "Upholds"];
 
 /// Returns the unit's files that depend on ZooKeeper, without those dependencies, and the units that they named.
 pub(super) fn remove(unit: &str, ledger: &Ledger) -> anyhow::Result<(Vec<File>, BTreeSet<String>)> {

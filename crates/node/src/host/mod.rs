@@ -43,7 +43,7 @@ pub use self::model::{
     Account, Broker, Content, Controller, Definition, KnownController, Role, Software, Unit,
 };
 pub use self::service::{Finish, Start, Stop};
-pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedBroker};
+pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
 
 /// A task with its input.
 pub trait HostTask: Into<HostRequest> {

@@ -30,7 +30,7 @@ pub(super) const BRIDGE_HOME: &str = "/opt/kraft-bridge";
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Content(pub Vec<u8>);
 
-/// The process of a broker before the migration. It can contain secrets.
+/// The process of a broker or an adopted controller before the migration. It can contain secrets.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Broker {
@@ -119,11 +119,18 @@ pub enum Role {
     Broker {
         /// The units of the controllers on its host.
         controllers: Vec<String>,
+        /// The units of the adopted controllers on its host, also in the stages without controllers.
+        adopted: Vec<String>,
         /// False in KRaft mode.
         uses_zookeeper: bool,
     },
     /// A dedicated controller, which gets a new unit.
     Controller(Controller),
+    /// A dedicated controller that the operator has set up, which keeps its unit.
+    AdoptedController {
+        /// True in migration mode.
+        uses_zookeeper: bool,
+    },
 }
 
 /// The differences between a dedicated controller and the broker that it is modeled on.
@@ -161,10 +168,11 @@ pub enum Software {
 }
 
 impl Definition {
+    /// Returns `None` if the node keeps its unit.
     pub(super) fn controller(&self) -> Option<&Controller> {
         match &self.role {
             Role::Controller(controller) => Some(controller),
-            Role::Broker { .. } => None,
+            Role::Broker { .. } | Role::AdoptedController { .. } => None,
         }
     }
 

@@ -8,6 +8,7 @@ use anyhow::Context;
 use kraft_bridge_files::atomic_file::list_names;
 use rustix::fs::OFlags;
 
+use super::model::BRIDGE_HOME;
 use crate::task::logs;
 use crate::task::process::read_as;
 
@@ -16,7 +17,7 @@ pub(super) const FILE_BYTES_MAX: u64 = 64 << 20;
 /// The state of a listening socket in `/proc/net/tcp`.
 const TCP_LISTEN: &str = "0A";
 
-/// A JVM.
+/// A JVM or a kraft-bridge controller.
 pub(super) struct Process {
     pub(super) pid: u32,
     pub(super) arguments: Vec<String>,
@@ -30,11 +31,16 @@ impl Process {
         let read = |pid: u32| {
             let arguments = strings(pid, "cmdline").ok()?;
             let unit = logs::unit(&fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?);
-            Path::new(arguments.first()?)
-                .ends_with("java")
-                .then_some(Process { pid, arguments, unit })
+            let process = Process { pid, arguments, unit };
+            (process.is_java() || process.arguments.first()?.starts_with(BRIDGE_HOME)).then_some(process)
         };
         Ok(names.iter().filter_map(|name| read(name.parse().ok()?)).collect())
+    }
+
+    pub(super) fn is_java(&self) -> bool {
+        self.arguments
+            .first()
+            .is_some_and(|it| Path::new(it).ends_with("java"))
     }
 
     pub(super) fn is_zookeeper(&self) -> bool {

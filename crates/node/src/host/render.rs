@@ -21,9 +21,9 @@ const STOP_BY_SIGNAL: &str = "ExecStop=\nKillMode=control-group\nKillSignal=SIGT
 
 /// Returns all variables of a node that runs `java`. `is_newer_java` is true if that rejects options of the broker's.
 pub(super) fn variables(definition: &Definition, java: &Path, is_newer_java: bool) -> Variables {
-    let mut variables = match &definition.role {
-        Role::Broker { .. } => environment::of_broker(&definition.broker),
-        Role::Controller(controller) => environment::of_controller(definition, controller),
+    let mut variables = match definition.controller() {
+        None => environment::of_broker(&definition.broker),
+        Some(controller) => environment::of_controller(definition, controller),
     };
     if is_newer_java {
         environment::modernize(&mut variables);
@@ -77,16 +77,16 @@ pub(super) fn files(
     has_root_commands: bool,
 ) -> anyhow::Result<Vec<File>> {
     let (path, mut variables) = (definition.environment_file(), variables.clone());
-    let unit = match &definition.role {
-        Role::Controller(_) => controller_unit(definition, command, &path)?,
-        Role::Broker { controllers, .. } => {
+    let unit = match definition.controller() {
+        Some(_) => controller_unit(definition, command, &path)?,
+        None => {
             // The operator can still change these where they are set today.
             let own = &definition.broker.unit.variables;
             variables.retain(|name, value| {
                 own.get(name)
                     .is_none_or(|it| it.split_whitespace().ne(value.split_whitespace()))
             });
-            broker_drop_in(definition, command, controllers, has_root_commands)?
+            command_drop_in(definition, command, has_root_commands)?
         }
     };
     let readers = if has_root_commands {
@@ -148,19 +148,18 @@ fn with_shell(broker: &Broker, command: &[String], variables: Option<&Path>) -> 
     vec!["/bin/sh".to_owned(), "-c".to_owned(), script]
 }
 
-fn broker_drop_in(
+fn command_drop_in(
     definition: &Definition,
     command: &[String],
-    controllers: &[String],
     has_root_commands: bool,
 ) -> anyhow::Result<File> {
     let (broker, variables) = (&definition.broker, definition.environment_file());
-    let mut text = match controllers {
-        [] => String::new(),
-        _ => format!(
+    let mut text = match &definition.role {
+        Role::Broker { controllers, .. } if !controllers.is_empty() => format!(
             "[Unit]\n# A broker needs the quorum for a controlled shutdown.\nAfter={}\n\n",
             controllers.join(" ")
         ),
+        _ => String::new(),
     };
     text += "[Service]\nType=simple\nPIDFile=\nRemainAfterExit=no\n";
     if !has_root_commands {

@@ -25,8 +25,10 @@ pub struct Stop {
     pub unit: String,
     /// The id of its cluster.
     pub cluster_id: String,
-    /// False for a dedicated controller, whose unit may not exist yet.
+    /// False for a dedicated controller.
     pub is_broker: bool,
+    /// False if the unit is generated, so that it may not exist yet.
+    pub keeps_unit: bool,
 }
 
 /// Writes a node's files and starts its unit, without waiting until it is ready.
@@ -38,7 +40,7 @@ pub struct Start(pub Box<Definition>);
 pub struct Finish {
     /// The node.
     pub node: Stop,
-    /// True after a rollback or a revert, which also removes a controller's unit and unused releases.
+    /// True after a rollback or a revert, which also removes unused releases, and removes or disables a controller's unit.
     pub uses_zookeeper: bool,
 }
 
@@ -73,6 +75,9 @@ impl Resolved {
         if let Role::Broker {
             uses_zookeeper: false,
             ..
+        }
+        | Role::AdoptedController {
+            uses_zookeeper: false,
         } = definition.role
         {
             let (edited, zookeeper) = dependencies::remove(&definition.unit, ledger)?;
@@ -134,7 +139,7 @@ impl Stop {
         let path = Path::new(UNITS).join(&self.unit);
         let is_own =
             ledger.is_available(&self.unit, &self.cluster_id) && ledger.files(&self.unit).contains(&path);
-        self.is_broker || (is_own && path.exists())
+        self.keeps_unit || (is_own && path.exists())
     }
 }
 
@@ -152,7 +157,7 @@ impl Start {
         for path in ledger.files(unit).difference(&kept).chain([&hold]) {
             ledger.restore(unit, path)?;
         }
-        if definition.controller().is_some() {
+        if !matches!(definition.role, Role::Broker { .. }) {
             systemctl(&["enable", "--no-reload", "--", unit])?;
         }
         systemctl(&["daemon-reload"])?;

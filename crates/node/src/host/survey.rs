@@ -44,8 +44,8 @@ pub struct ReadConfig(pub Box<Broker>);
 /// A host.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Surveyed {
-    /// The brokers that systemd runs, which can belong to several clusters.
-    pub brokers: Vec<SurveyedBroker>,
+    /// The brokers and the operator's own controllers that systemd runs, which can belong to several clusters.
+    pub nodes: Vec<SurveyedNode>,
     /// The reason why each other Kafka process was skipped.
     pub skipped: Vec<String>,
     /// The controllers that migrations have installed.
@@ -56,11 +56,13 @@ pub struct Surveyed {
     pub ports: BTreeSet<u16>,
 }
 
-/// A running broker.
+/// A running node in a unit of the operator.
 #[derive(Serialize, Deserialize)]
-pub struct SurveyedBroker {
+pub struct SurveyedNode {
     /// Its id.
     pub id: NodeId,
+    /// False for a dedicated controller.
+    pub is_broker: bool,
     /// The id of its cluster; `None` before Kafka 2.4.
     pub cluster_id: Option<String>,
     /// Its process, as it was before a migration that has begun.
@@ -96,9 +98,13 @@ impl Survey {
             ports: listening_ports(),
             ..Surveyed::default()
         };
-        for process in &processes {
-            match process.survey(&processes) {
-                Ok(broker) => host.brokers.extend(broker),
+        let generated = Vec::from_iter(host.controllers.iter().map(|it| Some(&it.unit)));
+        for process in processes
+            .iter()
+            .filter(|it| !generated.contains(&it.unit.as_ref()))
+        {
+            match process.survey(&processes, &ledger) {
+                Ok(node) => host.nodes.extend(node),
                 Err(error) => {
                     host.skipped
                         .push(format!("process {}: {}", process.pid, error_message(&error)))
@@ -124,8 +130,8 @@ impl ReadConfig {
 }
 
 impl Process {
-    /// Reads the process; `None` if it is not a broker.
-    fn survey(&self, all: &[Process]) -> anyhow::Result<Option<SurveyedBroker>> {
+    /// Reads the process; `None` if it is not Kafka.
+    fn survey(&self, all: &[Process], ledger: &Ledger) -> anyhow::Result<Option<SurveyedNode>> {
         let Some((path, overrides)) = parse(&Vec::from_iter(self.arguments.iter().map(String::as_str)))
         else {
             return Ok(None);
@@ -135,12 +141,11 @@ impl Process {
             with_overrides(self.read(path.as_ref())?, &overrides),
         );
         let (file, settings) = (Properties::decode(&path, &config)?, properties::decode(&config)?);
-        if file.non_empty("process.roles") == Some("controller") {
-            return Ok(None);
-        }
         let (unit, shown) = self.own_unit(all)?;
-        let mut identities = log_dirs(&file)?
+        let metadata = file.non_empty("metadata.log.dir").map(PathBuf::from);
+        let mut identities = metadata
             .into_iter()
+            .chain(log_dirs(&file)?)
             .flat_map(|it| self.read(&it.join("meta.properties")));
         let identity = identities
             .next()
@@ -152,18 +157,20 @@ impl Process {
             .and_then(|it| it.node_id)
             .or(configured)
             .context("it has no broker id yet")?;
-        let broker = match Ledger::read()?.broker(unit) {
+        let broker = match ledger.broker(unit) {
             Some(original) if RunningConfig::from_file(&file).uses_controllers() => {
                 environment::updated(original, shown.variables())
             }
+            _ if !self.is_java() => return Ok(None),
             _ => Broker {
                 config: path,
                 overrides,
                 ..self.broker(unit, &shown, &settings)?
             },
         };
-        Ok(Some(SurveyedBroker {
+        Ok(Some(SurveyedNode {
             id,
+            is_broker: file.non_empty("process.roles") != Some("controller"),
             cluster_id: identity.and_then(|it| it.cluster_id),
             files: self
                 .files(&broker, &settings)
@@ -177,7 +184,7 @@ impl Process {
 
     /// Returns the unit that runs only this broker. A process that was started by hand is in that of cron or sshd.
     fn own_unit(&self, all: &[Process]) -> anyhow::Result<(&str, systemctl::Properties)> {
-        let fix = "give the broker a systemd service of its own, or use --broker-config and hooks";
+        let fix = "give it a systemd service of its own, or use --broker-config and hooks";
         let unit = self
             .unit
             .as_ref()

@@ -43,6 +43,7 @@ fn broker(unit: &[(&str, &str)], exported: &[(&str, &str)], options: &str) -> De
         cluster_id: "one".to_owned(),
         broker,
         role: Role::Broker {
+            adopted: Vec::new(),
             controllers: vec!["kafka-controller.service".to_owned()],
             uses_zookeeper: false,
         },

@@ -63,7 +63,7 @@ impl Deployment {
     pub fn view(&self, directory: &Path, gateway: &Gateway) -> View {
         let brokers = self.brokers.values().rev();
         let variables = brokers.flat_map(|broker| broker.environment.clone());
-        let mut view = View::container(directory.join(Plan::VIEW), variables.collect());
+        let mut view = View::container(vec![directory.join(Plan::VIEW)], variables.collect());
         view.route = gateway.0.clone();
         view
     }

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use itertools::Itertools;
-use kraft_bridge_node::host::environment;
+use kraft_bridge_node::host::{Surveyed, environment};
 use kraft_bridge_plan::{Host, Manifest};
 use kraft_bridge_protocol::NodeId;
 
@@ -47,10 +47,14 @@ impl Discovery {
     ///
     /// Fails if a controller's host is not in the inventory.
     pub fn place(&mut self, manifest: &Manifest) -> anyhow::Result<()> {
-        self.fleet.brokers.retain(|id, _| manifest.node(*id).is_some());
-        self.fleet
-            .controllers
-            .retain(|id, it| manifest.node(*id).is_some_and(|node| *node.host == it.host));
+        self.fleet.controllers.retain(|id, it| {
+            manifest.node(*id).is_some_and(|node| *node.host == it.host)
+                && self
+                    .fleet
+                    .adopted
+                    .get(id)
+                    .is_none_or(|own| own.process.unit.name == it.unit)
+        });
         let mut new = BTreeMap::new();
         for node in manifest.nodes.iter().filter(|node| node.broker.is_none()) {
             let beside = manifest.brokers().find(|broker| broker.host == node.host);
@@ -65,8 +69,17 @@ impl Discovery {
                 );
             }
         }
+        // The operator may have started a controller on a host that was only surveyed now.
+        self.add_cluster(Some(&manifest.cluster_id), &BTreeMap::new())?;
+        for nodes in [&mut self.fleet.brokers, &mut self.fleet.adopted] {
+            nodes.retain(|id, _| manifest.node(*id).is_some());
+        }
         for (id, (remote, host)) in new {
-            let (unit, port_offset) = self.unit(manifest, id, &remote)?;
+            if self.adopted_unit(manifest, id, &remote).is_none() {
+                self.fleet.adopted.remove(&id);
+            }
+            let existing = self.existing_unit(manifest, id, &remote);
+            let (unit, port_offset) = existing.map_or_else(|| self.new_unit(manifest, id, &remote), Ok)?;
             self.fleet.controllers.insert(
                 id,
                 ControllerHost {
@@ -80,20 +93,66 @@ impl Discovery {
         Ok(())
     }
 
-    /// Returns the unit and the port offset that a controller has on a host, or else ones that no other has there.
-    fn unit(&self, manifest: &Manifest, id: NodeId, remote: &Remote) -> anyhow::Result<(String, u16)> {
-        let installed = self
-            .hosts
-            .get(remote)
-            .into_iter()
-            .flatten()
-            .flat_map(|it| &it.controllers);
-        if let Some(own) = installed
-            .clone()
-            .find(|it| it.id == (manifest.cluster_id.clone(), id))
-        {
-            return Ok((own.unit.clone(), own.port_offset));
+    /// Checks the placed controllers of an adopted migration.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one may run in a unit that is unknown, so that no task could stop it.
+    pub fn require_units(&self, manifest: &Manifest) -> anyhow::Result<()> {
+        let mut installed = self.hosts.values().flatten().flat_map(|it| &it.controllers);
+        let has_records = self.fleet.has_peers() || installed.any(|it| it.id.0 == manifest.cluster_id);
+        let is_by_hand = !has_records || !self.fleet.adopted.is_empty();
+        for (id, endpoint) in manifest.voters() {
+            let Some(ControllerHost { remote, .. }) = self.fleet.controllers.get(&id) else {
+                continue;
+            };
+            let is_listening = self
+                .reached(remote)
+                .is_some_and(|it| it.ports.contains(&endpoint.port));
+            if self.existing_unit(manifest, id, remote).is_none() && (is_by_hand || is_listening) {
+                let reasons = self.hosts.get(remote).map(|host| {
+                    host.as_ref()
+                        .map_or_else(Clone::clone, |it| it.skipped.join("\n"))
+                });
+                let problem = format!(
+                    "no systemd service on {} was found to run controller {id}",
+                    remote.name
+                );
+                let fix =
+                    "start it as one, or adopt the migration with --broker-config (docs/begun-by-hand.md)";
+                bail!(
+                    [&problem, &reasons.unwrap_or_default(), fix]
+                        .iter()
+                        .filter(|it| !it.is_empty())
+                        .join("\n")
+                );
+            }
         }
+        Ok(())
+    }
+
+    /// Returns the operator's own unit for a controller on a host.
+    fn adopted_unit(&self, manifest: &Manifest, id: NodeId, remote: &Remote) -> Option<String> {
+        let mut nodes = self.reached(remote)?.nodes.iter();
+        let node = nodes.find(|it| it.id == id && it.cluster_id.as_ref() == Some(&manifest.cluster_id))?;
+        self.fleet
+            .adopted
+            .contains_key(&id)
+            .then(|| node.broker.unit.name.clone())
+    }
+
+    /// Returns the unit and the port offset that a controller has on a host.
+    fn existing_unit(&self, manifest: &Manifest, id: NodeId, remote: &Remote) -> Option<(String, u16)> {
+        let mut installed = self.reached(remote)?.controllers.iter();
+        match installed.find(|it| it.id == (manifest.cluster_id.clone(), id)) {
+            Some(own) => Some((own.unit.clone(), own.port_offset)),
+            None => Some((self.adopted_unit(manifest, id, remote)?, 0)),
+        }
+    }
+
+    /// Returns a unit and a port offset that no other controller has on a host.
+    fn new_unit(&self, manifest: &Manifest, id: NodeId, remote: &Remote) -> anyhow::Result<(String, u16)> {
+        let installed = self.reached(remote).into_iter().flat_map(|it| &it.controllers);
         let planned = self.fleet.controllers.values().filter(|it| it.remote == *remote);
         let offsets = Vec::from_iter(
             planned
@@ -134,6 +193,10 @@ impl Discovery {
     }
 
     fn has_zookeeper(&self, remote: &Remote) -> bool {
-        matches!(self.hosts.get(remote), Some(Ok(host)) if host.has_zookeeper)
+        self.reached(remote).is_some_and(|it| it.has_zookeeper)
+    }
+
+    fn reached(&self, remote: &Remote) -> Option<&Surveyed> {
+        self.hosts.get(remote)?.as_ref().ok()
     }
 }

@@ -14,16 +14,20 @@ use super::{BrokerHost, Fleet};
 use crate::files::read;
 use crate::remote::Remote;
 
-/// Returns the broker whose process a node gets: the node itself, else one on its host, else the first.
-pub(super) fn template(plan: &Plan, node: &Node) -> NodeId {
-    let nearest = plan
-        .manifest
-        .brokers()
-        .min_by_key(|broker| (broker.id != node.id, broker.host != node.host));
-    nearest.map_or(node.id, |broker| broker.id)
-}
-
 impl Fleet {
+    /// Returns the node whose process a node gets: the node itself, else a broker on its host, else the first broker.
+    pub(super) fn template(&self, plan: &Plan, node: &Node) -> NodeId {
+        let nearest = plan
+            .manifest
+            .brokers()
+            .min_by_key(|broker| broker.host != node.host);
+        nearest.filter(|_| !self.keeps_unit(node)).unwrap_or(node).id
+    }
+
+    fn keeps_unit(&self, node: &Node) -> bool {
+        node.broker.is_some() || self.adopted.contains_key(&node.id)
+    }
+
     /// Returns a node's host and unit.
     pub(super) fn place(&self, plan: &Plan, node: &Node) -> anyhow::Result<(&Remote, Stop)> {
         let (remote, unit) = match self.controllers.get(&node.id).filter(|it| it.host == *node.host) {
@@ -39,6 +43,7 @@ impl Fleet {
                 unit: unit.clone(),
                 cluster_id,
                 is_broker: node.broker.is_some(),
+                keeps_unit: self.keeps_unit(node),
             },
         ))
     }
@@ -52,8 +57,13 @@ impl Fleet {
         stage: Stage,
     ) -> anyhow::Result<Definition> {
         let (remote, Stop { unit, cluster_id, .. }) = self.place(plan, node)?;
-        let (broker, config) = (self.broker(plan, template(plan, node))?, plan.config(node, stage));
+        let (broker, config) = (
+            self.broker(plan, self.template(plan, node))?,
+            plan.config(node, stage),
+        );
+        let uses_zookeeper = !matches!(stage, Stage::Kraft | Stage::Final);
         let role = match self.controllers.get(&node.id) {
+            Some(_) if self.keeps_unit(node) => Role::AdoptedController { uses_zookeeper },
             Some(controller) => Role::Controller(Controller {
                 port_offset: controller.port_offset,
                 directories: log_dir_paths(&KafkaConfig::decode(Properties::load(&config, &plan.view)?)?),
@@ -74,7 +84,14 @@ impl Fleet {
                     })
                     .map(|it| it.unit.clone())
                     .collect(),
-                uses_zookeeper: !matches!(stage, Stage::Kraft | Stage::Final),
+                adopted: self
+                    .adopted
+                    .keys()
+                    .filter_map(|id| self.controllers.get(id))
+                    .filter(|it| it.remote == *remote)
+                    .map(|it| it.unit.clone())
+                    .collect(),
+                uses_zookeeper,
             },
         };
         let software = match program {
@@ -122,7 +139,7 @@ impl Fleet {
     }
 
     fn broker(&self, plan: &Plan, id: NodeId) -> anyhow::Result<&BrokerHost> {
-        self.brokers.get(&id).with_context(|| {
+        self.brokers.get(&id).or(self.adopted.get(&id)).with_context(|| {
             format!(
                 "the host of node {id} is unknown; run `kraft-bridge plan --refresh {} --ssh HOST`",
                 quoted(&plan.path)

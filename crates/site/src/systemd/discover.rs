@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
-use kraft_bridge_node::host::{Locate, ReadConfig, Survey, Surveyed, SurveyedBroker};
+use kraft_bridge_node::host::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
 use kraft_bridge_plan::Host;
 use kraft_bridge_protocol::{NodeId, properties};
 use kraft_bridge_terminal::error_message;
@@ -52,8 +52,10 @@ pub struct Discovery {
     directory: PathBuf,
     /// The hosts that were contacted, each with its state or the reason why that is unknown.
     pub(super) hosts: BTreeMap<Remote, Result<Surveyed, String>>,
-    /// The brokers that were found running.
+    /// The nodes that were found running.
     running: BTreeSet<NodeId>,
+    /// The [`cluster_of`] the named brokers.
+    cluster: Option<String>,
 }
 
 impl Discovery {
@@ -73,12 +75,13 @@ impl Discovery {
             name,
             inventory: inventory.clone(),
         });
-        let remotes = Vec::from_iter(named.chain(fleet.brokers.values().map(|it| it.remote.clone())));
+        let remotes = Vec::from_iter(named.chain(fleet.surveyed().map(|(_, it)| it.remote.clone())));
         let mut discovery = Discovery {
             fleet,
             directory: directory.to_owned(),
             hosts: BTreeMap::new(),
             running: BTreeSet::new(),
+            cluster: None,
         };
         discovery.survey(remotes);
         Ok(discovery)
@@ -90,7 +93,8 @@ impl Discovery {
     ///
     /// Fails unless they belong to exactly one cluster.
     pub fn add_named(&mut self) -> anyhow::Result<()> {
-        let clusters = Vec::from_iter(found(&self.hosts).unique_by(|(_, broker)| cluster_of(broker)));
+        let brokers = found(&self.hosts).filter(|(_, it)| it.is_broker);
+        let clusters = Vec::from_iter(brokers.unique_by(|(_, broker)| cluster_of(broker)));
         ensure!(
             !clusters.is_empty(),
             "no broker could be read:{}",
@@ -104,12 +108,12 @@ impl Discovery {
                 .map(|(remote, broker)| format!("broker {} on {}", broker.id, remote.name))
                 .join(", ")
         );
-        let cluster = cluster_of(clusters[0].1);
-        self.add(|_| true)?;
+        self.cluster = cluster_of(clusters[0].1);
+        self.add_members()?;
         // During a migration, ZooKeeper does not list all brokers.
         let peers = self.fleet.brokers().flat_map(|(_, broker)| &broker.peers);
         self.survey(peers.filter_map(|host| self.by_name(host)).collect());
-        self.add(|broker| cluster_of(broker) == cluster)
+        self.add_members()
     }
 
     /// Adds the running brokers of a cluster on the surveyed hosts, and on the advertised hosts in `registered`.
@@ -123,7 +127,7 @@ impl Discovery {
         registered: &BTreeMap<NodeId, Host>,
     ) -> anyhow::Result<()> {
         let known = BTreeSet::from_iter(self.fleet.brokers.keys().chain(registered.keys()).copied());
-        let is_member = |it: &SurveyedBroker| match &it.cluster_id {
+        let is_member = |it: &SurveyedNode| match &it.cluster_id {
             Some(id) => Some(id.as_str()) == cluster_id,
             None => known.contains(&it.id),
         };
@@ -149,6 +153,24 @@ impl Discovery {
         );
         ensure!(problems.is_empty(), "{problems}\n{fix}");
         Ok(())
+    }
+
+    /// Adds the cluster's controllers that run on `hosts` in units of the operator.
+    ///
+    /// # Errors
+    ///
+    /// Fails if two hosts run the same node.
+    pub fn add_controllers<'a>(&mut self, hosts: impl Iterator<Item = &'a str>) -> anyhow::Result<()> {
+        for host in hosts {
+            // `place` reports a host that it needs and cannot find.
+            self.locate(host).ok();
+        }
+        self.add_members()
+    }
+
+    fn add_members(&mut self) -> anyhow::Result<()> {
+        let cluster = self.cluster.clone();
+        self.add(|node| cluster_of(node) == cluster)
     }
 
     /// Copies the files of the stopped brokers that still have their own, and returns those brokers.
@@ -214,7 +236,7 @@ impl Discovery {
         self.hosts.extend(new.into_iter().zip(results));
     }
 
-    fn add(&mut self, is_member: impl Fn(&SurveyedBroker) -> bool) -> anyhow::Result<()> {
+    fn add(&mut self, is_member: impl Fn(&SurveyedNode) -> bool) -> anyhow::Result<()> {
         let members = found(&self.hosts)
             .filter(|(_, broker)| is_member(broker))
             .sorted_by_key(|(_, it)| it.id);
@@ -224,14 +246,18 @@ impl Discovery {
             // One host can have several names.
             if let Some((other, _)) = same.iter().find(|(_, it)| it.config != broker.config) {
                 bail!(
-                    "{} and {} both run a broker {}; stop the one that is not part of the cluster",
+                    "{} and {} both run a node {}; stop the one that is not part of the cluster",
                     remote.name,
                     other.name,
                     broker.id
                 );
             }
-            if self.running.insert(broker.id) {
-                self.fleet.add_broker(&self.directory, remote, broker)?;
+            let Fleet {
+                controllers, adopted, ..
+            } = &self.fleet;
+            let is_generated = controllers.contains_key(&broker.id) && !adopted.contains_key(&broker.id);
+            if !is_generated && self.running.insert(broker.id) {
+                self.fleet.add_node(&self.directory, remote, broker)?;
             }
         }
         Ok(())
@@ -250,8 +276,9 @@ impl Discovery {
                 Some(format!("{}: {}", remote.name, host.skipped.join("; ")))
             }
             Ok(host) => host
-                .brokers
-                .is_empty()
+                .nodes
+                .iter()
+                .all(|it| !it.is_broker)
                 .then(|| format!("{}: no broker is running", remote.name)),
         });
         lines.map(|line| format!("\n{line}")).collect()
@@ -260,16 +287,16 @@ impl Discovery {
 
 fn found(
     hosts: &BTreeMap<Remote, Result<Surveyed, String>>,
-) -> impl Iterator<Item = (&Remote, &SurveyedBroker)> {
+) -> impl Iterator<Item = (&Remote, &SurveyedNode)> {
     hosts.iter().flat_map(|(remote, host)| {
         host.iter()
-            .flat_map(|it| &it.brokers)
+            .flat_map(|it| &it.nodes)
             .map(move |broker| (remote, broker))
     })
 }
 
 /// Returns a value that the brokers of one cluster share. Old releases do not store the cluster id.
-fn cluster_of(broker: &SurveyedBroker) -> Option<String> {
+fn cluster_of(broker: &SurveyedNode) -> Option<String> {
     let connect = || {
         properties::decode(&broker.config.0)
             .ok()?

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! hosts.json             the Fleet
-//! broker-ID.properties   the configuration that a broker last had
+//! broker-ID.properties   the configuration that a broker or an adopted controller last had
 //! brokers/ID/            copies of the files that it names, at their paths on its host
 //! ```
 
@@ -20,7 +20,7 @@ use anyhow::Context;
 use kraft_bridge_config::View;
 use kraft_bridge_files::atomic_file::parent;
 use kraft_bridge_node::host::archive::Archive;
-use kraft_bridge_node::host::{Broker, SurveyedBroker, environment};
+use kraft_bridge_node::host::{Broker, SurveyedNode, environment};
 use kraft_bridge_observe::journal::read_json;
 use kraft_bridge_plan::{Node, Plan, Program};
 use kraft_bridge_protocol::NodeId;
@@ -42,6 +42,9 @@ pub struct Fleet {
     archives: Vec<Archive>,
     brokers: BTreeMap<NodeId, BrokerHost>,
     controllers: BTreeMap<NodeId, ControllerHost>,
+    /// The controllers of a migration that was begun by hand, which keep their units like brokers.
+    #[serde(default)]
+    adopted: BTreeMap<NodeId, BrokerHost>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -71,6 +74,7 @@ impl Fleet {
             archives: Vec::new(),
             brokers: BTreeMap::new(),
             controllers: BTreeMap::new(),
+            adopted: BTreeMap::new(),
         }
     }
 
@@ -93,7 +97,11 @@ impl Fleet {
     ///
     /// Fails for a change between SSH and Ansible, which have different names for a host.
     pub fn set_access(&mut self, access: Access) -> anyhow::Result<()> {
-        let remotes = self.brokers.values_mut().map(|it| &mut it.remote);
+        let remotes = self
+            .brokers
+            .values_mut()
+            .chain(self.adopted.values_mut())
+            .map(|it| &mut it.remote);
         for remote in remotes.chain(self.controllers.values_mut().map(|it| &mut it.remote)) {
             match (&mut remote.inventory, &access) {
                 (Some(old), Access::Ansible { inventory, .. }) => old.clone_from(inventory),
@@ -121,13 +129,32 @@ impl Fleet {
         self.brokers.iter().map(|(id, host)| (*id, &host.process))
     }
 
-    /// Returns the files and variables of a broker, by default the first, from their copies in `directory`.
-    pub fn view(&self, directory: &Path, broker: Option<NodeId>) -> View {
-        let Some((id, process)) = self.brokers().find(|(id, _)| broker.is_none_or(|it| it == *id)) else {
+    /// Returns the processes of the brokers, followed by those of the adopted controllers.
+    pub fn processes(&self) -> impl Iterator<Item = (NodeId, &Broker)> {
+        self.surveyed().map(|(id, host)| (*id, &host.process))
+    }
+
+    /// Returns true if a plan for hosts has started one of the brokers, and has recorded all others on its host.
+    pub fn has_peers(&self) -> bool {
+        self.brokers().any(|(_, it)| !it.peers.is_empty())
+    }
+
+    fn surveyed(&self) -> impl Iterator<Item = (&NodeId, &BrokerHost)> {
+        self.brokers.iter().chain(&self.adopted)
+    }
+
+    /// Returns the files and variables of a process, by default the first broker's, from their copies in `directory`.
+    pub fn view(&self, directory: &Path, node: Option<NodeId>) -> View {
+        let Some((id, process)) = self.processes().find(|(id, _)| node.is_none_or(|it| it == *id)) else {
             return View::LOCAL;
         };
+        // The plan's clients can need a store that only a node with the controller listener names.
+        let others = self.processes().map(|(id, _)| id).filter(|_| node.is_none());
         let mut view = View::container(
-            copy_of(directory, id, "/".as_ref()),
+            [id].into_iter()
+                .chain(others)
+                .map(|id| copy_of(directory, id, "/".as_ref()))
+                .collect(),
             environment::of_broker(process),
         );
         view.route = Route::DIRECT;
@@ -145,13 +172,8 @@ impl Fleet {
         archive.unpack(open(archive)?, directory)
     }
 
-    /// Adds or updates a broker, and writes the copies of its files.
-    fn add_broker(
-        &mut self,
-        directory: &Path,
-        remote: &Remote,
-        found: &SurveyedBroker,
-    ) -> anyhow::Result<()> {
+    /// Adds or updates a node, and writes the copies of its files.
+    fn add_node(&mut self, directory: &Path, remote: &Remote, found: &SurveyedNode) -> anyhow::Result<()> {
         update(&config_of(directory, found.id), &found.config.0)?;
         for (path, content) in &found.files {
             // A path such as `bin/../config/file` also needs the directories that it passes through.
@@ -160,14 +182,18 @@ impl Fleet {
                 .try_for_each(|it| create_directories(&copy_of(directory, found.id, it)))?;
             update(&copy_of(directory, found.id, path), &content.0)?;
         }
+        let nodes = if found.is_broker {
+            &mut self.brokers
+        } else {
+            &mut self.adopted
+        };
         // A rollback needs the process from before the drop-in.
-        let known = self
-            .brokers
+        let known = nodes
             .remove(&found.id)
             .filter(|it| it.remote == *remote && found.broker.unit.has_drop_in);
         let process = known.map_or_else(|| found.broker.clone(), |it| it.process);
         let files = found.files.keys().cloned().collect();
-        self.brokers.insert(
+        nodes.insert(
             found.id,
             BrokerHost {
                 remote: remote.clone(),

@@ -31,17 +31,18 @@ struct Changes {
 }
 
 impl Fleet {
-    /// Reports what would keep a node from being installed or started in any stage. Changes nothing.
-    pub fn preflight(&self, plan: &Plan) -> (Vec<Finding>, HostChanges) {
+    /// Reports what would keep a node from being installed or started in any remaining stage. Changes nothing.
+    pub fn preflight(&self, plan: &Plan, is_finalized: bool) -> (Vec<Finding>, HostChanges) {
         let launches = plan.manifest.nodes.iter().flat_map(|node| {
             plan.manifest
                 .programs(node)
                 .into_iter()
+                .filter(|(_, stage)| !is_finalized || *stage == Stage::Final)
                 .map(move |(program, stage)| (node, program, stage))
         });
         let mut changes = HostChanges::default();
         let mut findings = Vec::from_iter(self.added_jars());
-        for BrokerHost { remote, process, .. } in self.brokers.values() {
+        for (_, BrokerHost { remote, process, .. }) in self.surveyed() {
             findings.extend(
                 process
                     .unit
@@ -123,10 +124,9 @@ impl Fleet {
     }
 
     fn added_jars(&self) -> impl Iterator<Item = Finding> {
-        self.brokers
-            .values()
-            .filter(|it| !it.process.added_jars.is_empty())
-            .map(|host| {
+        self.surveyed()
+            .filter(|(_, it)| !it.process.added_jars.is_empty())
+            .map(|(_, host)| {
                 let names = host
                     .process
                     .added_jars

@@ -11,7 +11,6 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::error_message;
 use parking_lot::Mutex;
 
-use super::definition::template;
 use super::{Fleet, HostChanges, open};
 use crate::files::{copy_of, read};
 use crate::hook::Hosts;
@@ -66,7 +65,11 @@ impl<'a> Systemd<'a> {
             for path in controller.copies.iter().flatten() {
                 copies.insert(
                     path.clone(),
-                    Content(read(&copy_of(&plan.hosts(), template(plan, node), path))?),
+                    Content(read(&copy_of(
+                        &plan.hosts(),
+                        self.fleet.template(plan, node),
+                        path,
+                    ))?),
                 );
             }
         }

@@ -1,6 +1,7 @@
 //! `plan --ssh` and `plan --ansible` on hosts that have only the old Kafka, through real sshd, sudo and systemd. The
 //! suite must run as root.
 
+mod by_hand;
 mod changes;
 mod cluster;
 mod declared;
