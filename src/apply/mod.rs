@@ -435,7 +435,9 @@ impl<'a> Driver<'a> {
             Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
             Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),
             Check::Parity => self.check_topics().and_then(|()| self.verify(false)),
-            Check::Takeover if self.plan.manifest.migrates_with_apache() => self.check_takeover(),
+            Check::Takeover if !self.plan.manifest.controller_behavior().has_shadow_copy => {
+                self.check_takeover()
+            }
             Check::Takeover => {
                 clients::check_monitoring(self.plan, &mut self.console.findings);
                 Ok(())

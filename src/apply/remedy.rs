@@ -28,12 +28,10 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
              host: `{refresh} --controller {id}@HOST:PORT`. A rollback needs one too, and can use a broker's host"
         ),
         Remedy::StartContainers => "start the containers of the controllers".to_owned(),
-        Remedy::StartControllers if plan.manifest.migrates_with_apache() => format!(
-            "start each controller as it last ran; until the finalization, that is Kafka 3.9 with {path}/nodes/ID/migration.properties"
-        ),
         Remedy::StartControllers => format!(
-            "start each controller as it last ran: in dual write with `kraft-bridge serve --config \
-             {path}/nodes/ID/migration.properties`, and after the migration with its server file"
+            "start each controller as it last ran: in dual write with `{} {path}/nodes/ID/migration.properties`, and \
+             after the migration with its server file",
+            plan.manifest.controller_behavior().start_command
         ),
         Remedy::Reassign => format!(
             "move the replicas of the removed brokers with `{}`",

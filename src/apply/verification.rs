@@ -63,7 +63,7 @@ pub(super) fn verify(
     }
     match report.verdict {
         Verdict::Equal => Ok(None),
-        _ if plan.manifest.migrates_with_apache() && !report.differences.is_empty() => {
+        _ if !plan.manifest.controller_behavior().maintains_parity && !report.differences.is_empty() => {
             bail!(Diverged(format!(
                 "ZooKeeper differs from the metadata log:\n{}\nthe full report is {page}",
                 report.differences.iter().take(10).join("\n")

@@ -1,26 +1,23 @@
 //! The two kinds of controller that can perform an online migration.
 //!
-//! | | kraft-bridge | Apache Kafka 3.9 |
-//! |---|---|---|
-//! | Java plugins | none | all |
-//! | before the takeover | a copy, which is verified | no copy, so ZooKeeper is captured |
-//! | parity | checked by the active controller | checked by `apply` before each broker's stop |
-//! | finalization | a request | the election of a controller without the migration flag |
-//! | rollback | a request | `apply` stops the quorum, and writes ZooKeeper from its logs |
-//!
-//! The code for the second column is in one module named `apache` per layer.
+//! [`Behavior`] is the table of their differences. The steps and checks that only Apache Kafka's need are in one module
+//! named `apache` per layer.
 
 use derive_more::Display;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, PRINCIPAL_BUILDER_CLASS};
 use kraft_bridge_config::providers::{Provider, references};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
 use serde::{Deserialize, Serialize};
 
 use crate::check::classes::{is_custom, named};
 use crate::check::definitions::{Key, is_listed};
 use crate::controller_keys::POLICIES;
 use crate::document::Document;
+use crate::generate::MIGRATION_MIN;
+use crate::sequencer::apache;
+use crate::sequencer::step::{self, Changes, Setup, Step};
 use crate::{Manifest, Plan, Program, Stage};
 
 /// The keys of the other classes that a controller cannot work without. One that ends in a dot is a prefix.
@@ -44,13 +41,89 @@ pub enum ControllerKind {
     Apache,
 }
 
+/// The behavior of a kind of controller until the migration is finalized.
+#[derive(Debug)]
+pub struct Behavior {
+    /// Its program.
+    pub program: Program,
+    /// The command that starts it, without its configuration file.
+    pub start_command: &'static str,
+    /// The newest release whose directories it can read; `None` for any.
+    pub release_max: Option<Release>,
+    /// The oldest protocol version that it migrates from; `None` for any that has a migration mode.
+    pub protocol_min: Option<KafkaVersion>,
+    /// True if it loads Java plugins.
+    pub loads_plugins: bool,
+    /// True if it accepts topic configs that the target release rejects.
+    pub accepts_old_configs: bool,
+    /// True if it has a copy of ZooKeeper before the takeover. Otherwise, `apply` captures ZooKeeper.
+    pub has_shadow_copy: bool,
+    /// True if it checks and repairs parity, and exports the result. Otherwise, `apply` does.
+    pub maintains_parity: bool,
+    /// True if it stops sending control requests when its writes to ZooKeeper fail.
+    pub stalls_with_writer: bool,
+    /// True if the election of one without the migration flag finalizes. Otherwise, a request does.
+    pub finalizes_by_election: bool,
+    /// True if it raises the features, including `kraft.version`, before the target release replaces it.
+    pub raises_features: bool,
+    /// Returns the steps of the migration.
+    pub(crate) steps: fn(&Manifest) -> Vec<Step>,
+    /// Returns the steps of a rollback, from the brokers' setups in migration mode and in ZooKeeper mode.
+    pub(crate) rollback_steps: fn(Setup, Setup, Changes) -> Vec<Step>,
+}
+
+const KRAFT_BRIDGE: Behavior = Behavior {
+    program: Program::KraftBridge,
+    start_command: "kraft-bridge serve --config",
+    release_max: None,
+    protocol_min: None,
+    loads_plugins: false,
+    accepts_old_configs: false,
+    has_shadow_copy: true,
+    maintains_parity: true,
+    stalls_with_writer: false,
+    finalizes_by_election: false,
+    raises_features: true,
+    steps: step::online_steps,
+    rollback_steps: step::online_rollback_steps,
+};
+
+const APACHE: Behavior = Behavior {
+    program: Program::KafkaBridge,
+    start_command: "KAFKA_3.9/bin/kafka-server-start.sh",
+    release_max: Some(Release::V3_9),
+    // Its metadata version must equal the protocol version, and an earlier one has no atomic copy.
+    protocol_min: Some(MIGRATION_MIN),
+    loads_plugins: true,
+    accepts_old_configs: true,
+    has_shadow_copy: false,
+    maintains_parity: false,
+    stalls_with_writer: true,
+    finalizes_by_election: true,
+    raises_features: false,
+    steps: apache::steps,
+    rollback_steps: apache::rollback_steps,
+};
+
 impl ControllerKind {
+    pub(crate) fn behavior(self) -> &'static Behavior {
+        match self {
+            ControllerKind::KraftBridge => &KRAFT_BRIDGE,
+            ControllerKind::Apache => &APACHE,
+        }
+    }
+
     pub(crate) fn is_default(&self) -> bool {
         *self == ControllerKind::default()
     }
 }
 
 impl Manifest {
+    /// Returns the behavior of the controllers that perform the online migration.
+    pub fn controller_behavior(&self) -> &'static Behavior {
+        self.controller_kind.behavior()
+    }
+
     /// Returns true if Apache Kafka's controllers perform the online migration.
     pub fn migrates_with_apache(&self) -> bool {
         self.controller_kind == ControllerKind::Apache
@@ -58,10 +131,9 @@ impl Manifest {
 
     /// Returns the program with which a dedicated controller runs the file of `stage`.
     pub fn controller_program(&self, stage: Stage) -> Program {
-        match (stage, self.controller_kind) {
-            (Stage::Final, _) if !self.keeps_controllers => Program::KafkaNew,
-            (_, ControllerKind::KraftBridge) => Program::KraftBridge,
-            (_, ControllerKind::Apache) => Program::KafkaBridge,
+        match stage {
+            Stage::Final if !self.keeps_controllers => Program::KafkaNew,
+            _ => self.controller_behavior().program,
         }
     }
 }

@@ -30,7 +30,7 @@ mod running;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
-pub use controller_kind::ControllerKind;
+pub use controller_kind::{Behavior, ControllerKind};
 pub use cost::{Cost, batch_list};
 pub use directory::{Plan, PlanError, quoted};
 pub use host::{Host, ParseHostError};

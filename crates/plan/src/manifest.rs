@@ -221,7 +221,10 @@ impl Manifest {
     pub(crate) fn needs_static_voters(&self, node: NodeId, stage: Stage) -> bool {
         let is_online_broker =
             self.method == Method::Online && self.brokers().any(|broker| broker.id == node);
-        !self.has_dynamic_quorum || stage != Stage::Final || is_online_broker || self.migrates_with_apache()
+        !self.has_dynamic_quorum
+            || stage != Stage::Final
+            || is_online_broker
+            || !self.controller_behavior().raises_features
     }
 
     /// Returns the stages for which a node has a file.
@@ -234,7 +237,7 @@ impl Manifest {
             (is_broker && self.upgrade == Upgrade::Separate, Stage::Upgrade),
             (is_online, Stage::Migration),
             (
-                is_broker && is_online || self.migrates_with_apache(),
+                is_broker && is_online || self.controller_behavior().finalizes_by_election,
                 Stage::Kraft,
             ),
             (is_broker && is_lasting, Stage::Rollback),

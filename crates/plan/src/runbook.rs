@@ -157,7 +157,7 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
                 "**A rollback is impossible once a broker starts;** only a [revert](#revert) remains. The outage \
                  continues until you answer; `--yes` answers in advance."
             }
-            Method::Online if manifest.migrates_with_apache() => {
+            Method::Online if manifest.controller_behavior().finalizes_by_election => {
                 "**A rollback is impossible once the next step has started a controller;** only a [revert](#revert) \
                  remains. To stay in this state until you trust it, answer `no`, and run `apply` again later."
             }

@@ -33,7 +33,7 @@ impl Runner<'_> {
             // Only Kafka 3.9 runs in migration mode with an older protocol version than any release has.
             .map(|protocol| protocol.parse().unwrap_or(Release::V3_9));
         // The file for migration mode can need a JVM's plugins to connect.
-        let stage = if self.plan.manifest.migrates_with_apache() {
+        let stage = if self.plan.manifest.controller_behavior().loads_plugins {
             Stage::Kraft
         } else {
             Stage::Migration
@@ -61,11 +61,12 @@ impl Runner<'_> {
             self.log(&format_node(&FormatOptions {
                 config: self.config(Stage::Final),
                 cluster_id: Some(manifest.cluster_id.clone()),
-                release_version: Some(if manifest.migrates_with_apache() {
-                    Release::V3_9
-                } else {
-                    manifest.release
-                }),
+                release_version: Some(
+                    manifest
+                        .controller_behavior()
+                        .release_max
+                        .unwrap_or(manifest.release),
+                ),
                 zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
                 no_initial_controllers: config.quorum.is_dynamic(),
                 ..FormatOptions::default()

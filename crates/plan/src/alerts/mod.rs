@@ -30,7 +30,7 @@ const JMX_NOTE: &str = "\
 /// Returns a Prometheus rule file for the cluster. A comment at the top contains the scrape configuration
 /// that the rules require, with the nodes' metrics `ports`.
 pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String {
-    let has_phases = manifest.method == Method::Online && !manifest.migrates_with_apache();
+    let has_phases = manifest.method == Method::Online && manifest.controller_behavior().maintains_parity;
     let runs_kraft_bridge = has_phases || manifest.keeps_controllers;
     let ends_on_kafka = !manifest.keeps_controllers;
     // The id becomes part of YAML and PromQL strings, and ZooKeeper allows any text.

@@ -9,13 +9,17 @@ use super::releases::BRIDGE;
 use super::{GenerateError, Generated, Options, invalid};
 use crate::controller_kind::required_plugin;
 use crate::document::Document;
-use crate::{ControllerKind, Method, Stage};
+use crate::{Behavior, ControllerKind, Method, Stage};
 
 /// The first release whose controllers can make a static quorum dynamic.
 const UPGRADES_QUORUM_SINCE: Release = Release::V4_1;
 
 impl Options {
-    pub(super) fn migrates_with_apache(&self) -> bool {
+    pub(super) fn controller_behavior(&self) -> &'static Behavior {
+        self.controller_kind.unwrap_or_default().behavior()
+    }
+
+    fn migrates_with_apache(&self) -> bool {
         self.controller_kind == Some(ControllerKind::Apache)
     }
 }

@@ -41,7 +41,7 @@ pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Co
     }
     findings.extend(credentials);
     findings.extend(unencrypted_password(first).filter(|_| context.quorum.listener.adopted.is_none()));
-    if !context.manifest.migrates_with_apache() {
+    if !context.manifest.controller_behavior().loads_plugins {
         findings.extend(generator.brokers.iter().find_map(custom_principal_builder));
     }
     let unknown: Vec<NodeId> = context.releases.unknown().collect();

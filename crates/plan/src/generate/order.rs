@@ -63,7 +63,7 @@ impl Generator<'_> {
         Some(match untested {
             _ if migrating.iter().all(|line| *line == target.line()) => Order::SameRelease,
             _ if options.upgrades_after_finalize => Order::AfterFinalize("that order was chosen".to_owned()),
-            _ if options.migrates_with_apache()
+            _ if options.controller_behavior().accepts_old_configs
                 && !rejected_topic_configs(self.cluster, target).is_empty() =>
             {
                 Order::AfterFinalize("it rejects topic configs that this cluster uses".to_owned())

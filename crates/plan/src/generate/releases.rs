@@ -200,9 +200,8 @@ fn migration_protocol(
         .map(|release| release.protocol.first_of_line())
         .max()?;
     let mut lowest = lowest_protocol(brokers.iter().map(|broker| &broker.resolved), oldest);
-    if options.migrates_with_apache() {
-        // Their metadata version must equal the protocol version, and an earlier one has no atomic copy.
-        lowest = lowest.max(MIGRATION_MIN.first_of_line());
+    if let Some(release) = options.controller_behavior().protocol_min {
+        lowest = lowest.max(release.first_of_line());
     }
     [current, oldest.first_of_line()]
         .into_iter()

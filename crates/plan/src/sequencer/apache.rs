@@ -27,7 +27,7 @@ pub(super) const RELEASE: Step = Step::Cluster(Operation::Release);
 /// A controller that started on its old log would take over again, and overwrite ZooKeeper.
 const SET_LOGS_ASIDE: Step = Step::Run(Task::Undo, Group::Controllers);
 
-pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {
+pub(crate) fn steps(manifest: &Manifest) -> Vec<Step> {
     let is_direct = manifest.upgrades_in_dual_write;
     let takeover = vec![
         Step::Run(Task::Format, Group::Controllers),
@@ -59,7 +59,7 @@ pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {
     [takeover, kraft_steps(manifest), finalization].concat()
 }
 
-pub(super) fn rollback_steps(migration: Setup, old: Setup, changes: Changes) -> Vec<Step> {
+pub(crate) fn rollback_steps(migration: Setup, old: Setup, changes: Changes) -> Vec<Step> {
     included([
         (changes.has_kraft_brokers, CHECK_RELEASE),
         (changes.has_kraft_brokers, Step::RestartBrokers(migration)),

@@ -98,7 +98,7 @@ impl Drift<'_> {
             // Kafka 3.9 could not start on the log if the features have been raised.
             (_, Phase::Finalized)
                 if node.broker.is_none()
-                    && manifest.migrates_with_apache()
+                    && manifest.controller_behavior().release_max.is_some()
                     && self.are_controllers_final() =>
             {
                 Setup::FINAL
@@ -185,13 +185,15 @@ impl History {
             (_, Phase::Finalized) if are_at(Group::Controllers, Stage::Final) => {
                 Step::RestartControllers(Setup::controller(manifest, Stage::Final))
             }
-            (_, Phase::Finalized) if manifest.migrates_with_apache() => Step::Await(Condition::Finalized),
+            (_, Phase::Finalized) if manifest.controller_behavior().finalizes_by_election => {
+                Step::Await(Condition::Finalized)
+            }
             (_, Phase::Finalized) => FINALIZE,
             (_, Phase::DualWrite) if are_at(Group::Brokers, manifest.kraft_stage()) => {
                 restart(manifest.kraft_stage())
             }
             (_, Phase::DualWrite) => restart(Stage::Migration),
-            _ if self.attempt.has_migration_brokers && !manifest.migrates_with_apache() => {
+            _ if self.attempt.has_migration_brokers && manifest.controller_behavior().has_shadow_copy => {
                 Step::Cluster(Operation::VerifyMetadata)
             }
             _ => Step::StartControllers(Setup::controller(manifest, Stage::Migration)),

@@ -117,7 +117,7 @@ impl Drift<'_> {
     /// Returns true if Apache Kafka has replaced a kraft-bridge controller, which follows the last restart of the brokers.
     pub(super) fn is_past_last_restart(&self) -> bool {
         let mut controllers = self.observation.controllers.iter().flatten();
-        !self.manifest.migrates_with_apache()
+        !self.manifest.controller_behavior().finalizes_by_election
             && controllers.any(|(_, state)| state.apache.is_some_and(|it| !it.is_migrating))
     }
 }

@@ -14,7 +14,7 @@
 //! the nodes that have fallen behind before it takes its next step.
 
 mod action;
-mod apache;
+pub(crate) mod apache;
 mod attempt;
 mod batch;
 mod catch_up;

@@ -133,8 +133,10 @@ impl Situation<'_> {
         none_are("broker", rejected, "running with an earlier file")?;
         self.are_live(&others)?;
         match self.phase()? {
-            // Apache Kafka sends control requests only while it writes to ZooKeeper, so a rollback needs that too.
-            Phase::DualWrite if self.policy.requires_parity || self.manifest.migrates_with_apache() => {
+            // A rollback needs control requests too.
+            Phase::DualWrite
+                if self.policy.requires_parity || self.manifest.controller_behavior().stalls_with_writer =>
+            {
                 self.has_parity()?
             }
             Phase::Zookeeper | Phase::Shadow | Phase::RolledBack => {

@@ -158,7 +158,9 @@ impl Situation<'_> {
             return Ok(Decision::Fail(problem.to_owned()));
         }
         self.are_ports_known(step)?;
-        if step == Step::Cluster(Operation::VerifyMetadata) && self.manifest.migrates_with_apache() {
+        if step == Step::Cluster(Operation::VerifyMetadata)
+            && !self.manifest.controller_behavior().maintains_parity
+        {
             self.has_parity()?;
         }
         match step {

@@ -8,7 +8,7 @@ use super::row::{Row, change, check};
 use super::table::Condition;
 use super::{Launch, Operation, Task, apache, hand_over};
 use crate::restart::RestartPoint;
-use crate::{ControllerKind, Manifest, Method, Node, Program, Stage, Upgrade};
+use crate::{Manifest, Method, Node, Program, Stage, Upgrade};
 
 /// A step of a migration, a rollback, a revert or its undo. Its serialized form is its id in journals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,10 +157,7 @@ pub(crate) fn migration_steps(manifest: &Manifest, has_raised_protocol: bool) ->
                 let upgrade = Setup::new(Program::KafkaBridge, Stage::Upgrade);
                 steps.push(Step::RestartBrokers(upgrade));
             }
-            steps.extend(match manifest.controller_kind {
-                ControllerKind::KraftBridge => online_steps(manifest),
-                ControllerKind::Apache => apache::steps(manifest),
-            });
+            steps.extend((manifest.controller_behavior().steps)(manifest));
         }
     }
     steps.extend(hand_over::steps(manifest));
@@ -217,7 +214,7 @@ pub(super) fn kraft_steps(manifest: &Manifest) -> Vec<Step> {
     ])
 }
 
-fn online_steps(manifest: &Manifest) -> Vec<Step> {
+pub(crate) fn online_steps(manifest: &Manifest) -> Vec<Step> {
     let is_direct = manifest.upgrades_in_dual_write;
     let restart = |stage| Step::RestartBrokers(Setup::online_broker(manifest, stage));
     let takeover = vec![
@@ -261,20 +258,23 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             (changes.has_written, Step::Run(Task::Undo, Group::All)),
             (changes.has_stopped_brokers, Step::StartBrokers(old)),
         ]),
-        Method::Online if manifest.migrates_with_apache() => apache::rollback_steps(migration, old, changes),
-        Method::Online => included([
-            (changes.has_kraft_brokers, Step::RestartBrokers(migration)),
-            (changes.has_migration_brokers, Step::Cluster(Operation::Rollback)),
-            (changes.has_stopped_brokers, Step::RestartBrokers(old)),
-            // Brokers in migration mode need the controllers for a controlled shutdown.
-            (changes.has_controllers, Step::StopControllers),
-            (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
-        ]),
+        Method::Online => (manifest.controller_behavior().rollback_steps)(migration, old, changes),
     };
     if changes.has_stopped_brokers {
         steps.extend([Operation::CheckData, Operation::CheckActivity].map(Step::Cluster));
     }
     steps
+}
+
+pub(crate) fn online_rollback_steps(migration: Setup, old: Setup, changes: Changes) -> Vec<Step> {
+    included([
+        (changes.has_kraft_brokers, Step::RestartBrokers(migration)),
+        (changes.has_migration_brokers, Step::Cluster(Operation::Rollback)),
+        (changes.has_stopped_brokers, Step::RestartBrokers(old)),
+        // Brokers in migration mode need the controllers for a controlled shutdown.
+        (changes.has_controllers, Step::StopControllers),
+        (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
+    ])
 }
 
 pub(super) fn titles(steps: &[Step], manifest: &Manifest) -> impl Iterator<Item = String> + Clone {

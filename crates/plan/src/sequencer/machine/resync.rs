@@ -27,7 +27,8 @@ pub(super) struct Resync {
 impl Sequencer {
     /// Records a controller that has made no progress for a minute. Fails if its restart has not helped.
     pub(super) fn watch_controllers(&mut self, seen: &Observation) -> Result<(), Mismatch> {
-        let is_needed = self.manifest.migrates_with_apache() && self.situation(seen).needs_migration_quorum();
+        let is_needed = !self.manifest.controller_behavior().maintains_parity
+            && self.situation(seen).needs_migration_quorum();
         let Some(state) = seen
             .migration
             .as_ref()
