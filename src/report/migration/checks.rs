@@ -100,7 +100,7 @@ impl MigrationReport {
                 (name, status) => applications.push(format!("{}: {status}", Escaped(name))),
             }
         }
-        if self.findings.iter().any(|it| it.is(Code::CopyNotChecked)) {
+        if self.not_checked.iter().any(|it| it.is(Code::CopyNotChecked)) {
             missing.push("Apache Kafka's copy of the metadata".to_owned());
         }
         missing.push("record contents; the report has the full list".to_owned());

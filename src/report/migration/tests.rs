@@ -66,6 +66,16 @@ fn check_with_a_gap_has_not_passed() {
 }
 
 #[test]
+fn summary_lists_a_copy_that_was_not_checked() {
+    let mut evidence = evidence(MIGRATED);
+    evidence
+        .findings
+        .push(Code::CopyNotChecked.summary_at("/").into());
+    let summary = MigrationReport::new(evidence, MIGRATED).to_string();
+    assert!(summary.contains("Apache Kafka's copy"), "{summary}");
+}
+
+#[test]
 fn results_from_before_a_rollback_are_omitted() {
     for time in [ROLLED_BACK, MIGRATED] {
         let Evidence { parity, data, .. } = evidence(PAUSED);
