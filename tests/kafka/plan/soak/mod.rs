@@ -23,3 +23,8 @@ mod settings;
 mod starts;
 mod systemd;
 mod transactions;
+
+#[track_caller]
+fn assert_contains(text: &str, expected: &str) {
+    assert!(text.contains(expected), "expected {expected:?} in:\n{text}");
+}

@@ -10,16 +10,12 @@ use kraft_bridge_harness::{HookedOptions, Tool, Tools};
 
 use self::by_hand::ByHand;
 use self::plugins::Probe;
+use super::assert_contains;
 use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 const CONTROLLERS: [i32; 3] = [3000, 3001, 3002];
 const ROLLBACK: &str = "rollback plan --apply --hook ./hook --timeout 4m";
 const RESCUE: &str = "--controllers kraft-bridge";
-
-#[track_caller]
-fn assert_contains(output: &str, expected: &str) {
-    assert!(output.contains(expected), "`{expected}` is not in the output");
-}
 
 #[test]
 #[ignore = "soak test"]

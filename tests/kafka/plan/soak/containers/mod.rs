@@ -12,6 +12,7 @@ use kraft_bridge_harness::{pause, timed, wait_for};
 
 use self::host::Host;
 use self::traffic::{Acknowledged, SENDS, Traffic};
+use super::assert_contains;
 
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
 const APPLY: &str = "apply plan --timeout 8m";
@@ -23,11 +24,6 @@ const PAUSED: &str = "paused at the last point of rollback";
 const WORKING_IMAGE: &str = "kraft-bridge-test/apache:1";
 const FAILING_IMAGE: &str = "kraft-bridge-test/failing:1";
 const ENTRYPOINT_FAILED: &str = "The entrypoint has failed";
-
-#[track_caller]
-fn assert_contains(output: &str, expected: &str) {
-    assert!(output.contains(expected), "`{expected}` is not in:\n{output}");
-}
 
 /// Asserts that each line of `before`, which names a volume or a claim, is also in `after`.
 #[track_caller]

@@ -12,13 +12,10 @@ mod online;
 mod process;
 mod rollback;
 
+use super::assert_contains;
+
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
 const APPLY: &str = "apply plan --interval 0s --watch 1s --timeout 4m";
 const ROLLBACK: &str = "rollback plan --apply --timeout 4m";
 
 const CONTROLLER_UNIT: &str = "kafka-controller";
-
-#[track_caller]
-fn assert_contains(text: &str, expected: &str) {
-    assert!(text.contains(expected), "expected {expected:?} in:\n{text}");
-}
