@@ -80,7 +80,7 @@ pub fn unapplied_settings(id: NodeId, running: &RunningConfig, file: &Properties
         &CONTROLLERS_ONLY,
         &POLICIES,
         &AUTHORIZATION,
-        &[PRINCIPAL_BUILDER_CLASS],
+        &[PRINCIPAL_BUILDER_CLASS, "zookeeper.set.acl"],
     ]
     .concat();
     let findings = running.differences(Code::FileNotInEffect, id, file).into_iter();
