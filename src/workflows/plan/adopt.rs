@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::keys::ZOOKEEPER_METADATA_MIGRATION_ENABLE;
 use kraft_bridge_config::{ClientConfig, Properties, View};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
@@ -90,19 +91,18 @@ pub(super) fn read<'a>(
         .next()
         .context("the files list no controller; pass --controller")?;
     let mut for_controllers = adoption.controller_client(first)?;
+    if !adoption.has_migrating_broker() {
+        require_usable_listener(&for_controllers, first, view)?;
+    }
     if let Some(file) = &request.command_config {
         take_trust(&mut for_controllers, Document::load(file)?.values());
     }
     let quorum = QuorumState::read(
-        servers.cloned().sorted().dedup(),
+        servers.clone().cloned().sorted().dedup(),
         &client(&for_controllers, view)?,
         None,
     )
-    .context(
-        "cannot adopt the migration that these files belong to. If it was rolled back, so that the znode \
-         /controller names a broker, never start its controllers again: see \"An earlier attempt was rolled back by \
-         hand\" in docs/troubleshooting.md. Otherwise, start them",
-    )?;
+    .with_context(|| quorum_failure(servers, &view.route))?;
     let voters = voters(&quorum, &configured, &request.options.controllers, &view.route)?;
     let processes = apache_controllers(voters.values(), &client(&for_controllers, view)?)?;
     let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));
@@ -119,6 +119,37 @@ pub(super) fn read<'a>(
         zookeeper,
         cluster,
     })
+}
+
+/// Fails if a controller rejects the settings that the brokers would get. Their stores may not be on this host.
+fn require_usable_listener(settings: &Document, controller: &Endpoint, view: &View) -> anyhow::Result<()> {
+    let client = client(settings, view)
+        .ok()
+        .and_then(|it| BrokerClient::new(&it).ok());
+    match client.map(|mut it| it.connect(controller)) {
+        Some(Err(error)) if error.is_permanent() => bail!(
+            "the brokers' settings do not work for the controller at {controller}: {error}\n\
+             To continue, restart one broker in migration mode with stores for that listener, and run this command again. \
+             If no broker has run in migration mode, stopping the controllers undoes the migration"
+        ),
+        _ => Ok(()),
+    }
+}
+
+fn quorum_failure<'a>(servers: impl Iterator<Item = &'a Endpoint>, route: &Route) -> String {
+    let down = servers
+        .filter(|it| !is_open(it, route))
+        .sorted()
+        .dedup()
+        .join(", ");
+    if down.is_empty() {
+        return "cannot adopt the migration, although its controllers are running".to_owned();
+    }
+    format!(
+        "cannot adopt the migration, because no controller runs at {down}. If it was rolled back, so that the znode \
+         /controller names a broker, never start its controllers again: see \"An earlier attempt was rolled back by \
+         hand\" in docs/troubleshooting.md. Otherwise, start them"
+    )
 }
 
 /// Returns the generated files, the plan that has the settings of the running nodes too, and the phase.
@@ -397,7 +428,9 @@ fn report_gaps(
     running: &BTreeMap<NodeId, RunningConfig>,
 ) {
     let findings = &mut generated.findings;
-    findings.retain(|finding| finding.code != Code::SourceReleaseUnknown);
+    findings.retain(|finding| {
+        ![Code::SourceReleaseUnknown, Code::ControllerFilesRequired].contains(&finding.code)
+    });
     findings.extend(request.source_release.is_none().then(|| assumed_release(origin)));
     let ids = generated.manifest.nodes.iter().map(|node| node.id);
     findings.extend(ids.filter(|id| !running.contains_key(id)).map(not_read));

@@ -84,7 +84,7 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
     MigrationEnabled = "migration-enabled", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",
-        fix: "remove zookeeper.metadata.migration.enable from the new configuration files",
+        fix: "if its controllers still run, stop them, or adopt it as docs/begun-by-hand.md describes",
         in_plan: CausedByApply;
     Unreadable = "unreadable", Blocker(PerZnode),
         summary: "a znode cannot be read",

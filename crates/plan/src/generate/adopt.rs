@@ -75,6 +75,11 @@ impl<'a> Adoption<'a> {
         entries.collect()
     }
 
+    /// Returns true if a broker's file has the settings for the controller listener.
+    pub fn has_migrating_broker(&self) -> bool {
+        self.files.iter().any(|file| file.uses_controllers())
+    }
+
     /// Returns true if the files are for a quorum that is dynamic, or will be at the end of the migration.
     pub fn has_dynamic_quorum(&self) -> bool {
         self.files

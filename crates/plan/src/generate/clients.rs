@@ -95,14 +95,14 @@ pub(super) fn for_controllers(broker: &Broker, file: &Properties, listener: &Lis
     client(broker, listener.protocol, &settings)
 }
 
-/// Gives the controllers' client the TLS settings of `given`, the operator's client for the brokers, if both use TLS.
+/// Gives the controllers' client the TLS settings of `given`, the operator's client for the brokers, if it has any.
 /// The controllers have the brokers' certificates, and the brokers' trust store may be unusable on the operator's host.
 pub fn take_trust(client: &mut Document, given: &Properties) {
     let uses_tls = |file: &Properties| {
         file.get(SECURITY_PROTOCOL)
             .is_some_and(|name| name.to_uppercase().ends_with("SSL"))
     };
-    if !uses_tls(client.values()) || !uses_tls(given) {
+    if !uses_tls(client.values()) || !(uses_tls(given) || given.keys().any(is_tls_key)) {
         return;
     }
     let has_key = |file: &Properties| file.keys().any(|key| is_listed(&KEY_STORE_KEYS, key));
