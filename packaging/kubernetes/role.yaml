@@ -1,4 +1,4 @@
-# The permissions that kraft-bridge needs in the brokers' namespace. See docs/kubernetes.md.
+# The permissions that kraft-bridge needs in the brokers' namespace. See docs/guides/kubernetes.md.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

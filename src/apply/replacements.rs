@@ -51,7 +51,7 @@ impl<'a> Driver<'a> {
         if let Err(error) = describe_quorum(&quorum.uri, &quorum.config()?) {
             bail!(
                 "controller {} on {} has no metadata log, and no leader was found to copy it from ({error}); mount \
-                 its disk, or start the other controllers. If most of them have lost their logs, see docs/serve.md",
+                 its disk, or start the other controllers. If most of them have lost their logs, see docs/guides/serve.md",
                 node.id,
                 node.host
             );
@@ -59,7 +59,7 @@ impl<'a> Driver<'a> {
         if self.plan.manifest.has_dynamic_quorum {
             self.report(Progress::Warning(
                 "if the quorum is already dynamic, a formatted controller is only an observer; make it a voter as \
-                 \"Add or replace a controller\" in docs/serve.md describes"
+                 \"Add or replace a controller\" in docs/guides/serve.md describes"
                     .to_owned(),
             ));
         }

@@ -244,7 +244,7 @@ fn clients_page_is_current() {
 
 <!-- Generated from crates/plan/src/clients/table.rs by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
 
-These failures were observed with real clients. They are a sample, so [check your own clients](../clients.md).
+These failures were observed with real clients. They are a sample, so [check your own clients](../guides/clients.md).
 
 | client | first target release | symptom | evidence beforehand | remedy |
 |---|---|---|---|---|

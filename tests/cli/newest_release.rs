@@ -10,7 +10,7 @@ use regex::Regex;
 use crate::support::tree;
 
 const MIGRATION: &str = include_str!("../../MIGRATION.md");
-const MANUAL_STEPS: &str = include_str!("../../docs/manual-migration.md");
+const MANUAL_STEPS: &str = include_str!("../../docs/guides/manual-migration.md");
 
 #[test]
 fn kafka_tests_run_against_the_newest_release() {
@@ -40,7 +40,7 @@ fn migration_guide_targets_the_newest_release() {
     ] {
         assert!(
             MANUAL_STEPS.contains(&text),
-            "docs/manual-migration.md must contain {text:?}"
+            "docs/guides/manual-migration.md must contain {text:?}"
         );
     }
 }

@@ -8,7 +8,7 @@ use kraft_bridge_metadata::release::Release;
 use regex::Regex;
 
 const README: &str = include_str!("../../README.md");
-const SUPPORT: &str = include_str!("../../docs/support.md");
+const SUPPORT: &str = include_str!("../../docs/reference/support.md");
 
 /// A row, a column, and one of the comma-separated values in their cell.
 type Entry = [&'static str; 3];
@@ -41,7 +41,7 @@ fn supported() -> BTreeSet<Entry> {
     supported
 }
 
-/// Returns each entry of docs/support.md with the name of its test.
+/// Returns each entry of docs/reference/support.md with the name of its test.
 fn tested() -> impl Iterator<Item = (Entry, &'static str)> {
     let rows = tables(SUPPORT).flat_map(|table| table.into_iter().skip(1));
     rows.flat_map(|cells| {
@@ -56,7 +56,7 @@ fn every_supported_entry_names_a_test_and_vice_versa() {
     let unmatched: Vec<_> = supported.symmetric_difference(&tested).collect();
     assert!(
         unmatched.is_empty(),
-        "in only one of README.md and docs/support.md: {unmatched:?}"
+        "in only one of README.md and docs/reference/support.md: {unmatched:?}"
     );
 }
 

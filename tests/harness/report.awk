@@ -1,6 +1,6 @@
-# Formats the sections of docs/test-report.md.
+# Formats the sections of docs/reference/test-report.md.
 #
-# The first input is docs/support.md. Each line of the second has a suite, a state, a duration in seconds, the number
+# The first input is docs/reference/support.md. Each line of the second has a suite, a state, a duration in seconds, the number
 # of failed runs and a test, or only the name of a shard that has not run.
 
 function section(title, items) {

@@ -80,10 +80,10 @@ mod tests {
     #[test]
     fn online_requirements_list_every_mechanism() {
         let list = format!("supports {} and TLS certificates", SaslMechanism::names());
-        let page = include_str!("../../../docs/online-migration.md");
+        let page = include_str!("../../../docs/explanations/online-migration.md");
         assert!(
             page.contains(&list),
-            "docs/online-migration.md must contain {list:?}"
+            "docs/explanations/online-migration.md must contain {list:?}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! `--hook` and `--node-hook`: the operator's scripts. `docs/executors.md` describes their contract.
+//! `--hook` and `--node-hook`: the operator's scripts. `docs/guides/executors.md` describes their contract.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

@@ -54,7 +54,7 @@ impl OnlineMigrationConfig {
                 AUTHORIZER_ZOOKEEPER_URL,
                 "an online migration does not support a separate ACL store; copy the ACLs to the ensemble \
                  in zookeeper.connect and remove this key from all files, or use an offline migration \
-                 (docs/manual-migration.md)",
+                 (docs/guides/manual-migration.md)",
             ));
         }
         encoder_secrets::require_resolved(properties)?;

@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn docs_list_every_rule_with_its_text() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/parity-report.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/parity-report.md");
         let document = std::fs::read_to_string(path).unwrap();
         for rule in Rule::ALL {
             let row = format!("| `{}` | {} |", rule.name(), rule.text());

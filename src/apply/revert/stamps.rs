@@ -63,7 +63,7 @@ pub(super) fn compare_reverted(directory: &Path, responses: &[(&Node, Stamps)]) 
         } else {
             "start no other broker yet, because its directories may not be reverted. Run `kraft-bridge step \
              revert-broker --apply` on the others with the exports in PLAN/state/revert, and then start all \
-             brokers in ZooKeeper mode by hand; see docs/revert.md"
+             brokers in ZooKeeper mode by hand; see docs/guides/revert.md"
         };
         ensure!(
             response.broker.is_some() && (reverted.is_none() || reverted == response.broker),

@@ -7,7 +7,7 @@
 //! apply                         {"kind": "migration", "schemaVersion": 2, …}, and its page
 //! ```
 //!
-//! The format is documented in `docs/parity-report.md` and `docs/parity-report.schema.json`.
+//! The format is documented in `docs/reference/parity-report.md` and `docs/reference/parity-report.schema.json`.
 
 mod kinds;
 

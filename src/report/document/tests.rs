@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::*;
 use crate::report::sample;
 
-const SCHEMA: &str = include_str!("../../../docs/parity-report.schema.json");
+const SCHEMA: &str = include_str!("../../../docs/reference/parity-report.schema.json");
 
 fn parity(parsed: &ParsedReport) -> &ParityReport {
     match &parsed.report {

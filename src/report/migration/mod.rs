@@ -1,4 +1,4 @@
-//! The migration report: the record of all runs of a plan. `docs/migration-report.md` describes it.
+//! The migration report: the record of all runs of a plan. `docs/reference/migration-report.md` describes it.
 
 mod checks;
 mod runs;
@@ -61,7 +61,7 @@ pub(crate) struct Evidence {
     pub(crate) data: Option<DataResult>,
 }
 
-/// The report. `docs/parity-report.schema.json` describes its fields.
+/// The report. `docs/reference/parity-report.schema.json` describes its fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename = "migration", rename_all = "camelCase")]
 pub(crate) struct MigrationReport {

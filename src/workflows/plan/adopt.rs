@@ -148,7 +148,7 @@ fn quorum_failure<'a>(servers: impl Iterator<Item = &'a Endpoint>, route: &Route
     format!(
         "cannot adopt the migration, because no controller runs at {down}. If it was rolled back, so that the znode \
          /controller names a broker, never start its controllers again: see \"An earlier attempt was rolled back by \
-         hand\" in docs/troubleshooting.md. Otherwise, start them"
+         hand\" in docs/guides/troubleshooting.md. Otherwise, start them"
     )
 }
 

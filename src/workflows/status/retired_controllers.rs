@@ -57,7 +57,7 @@ impl RetiredController {
                 "help",
                 format!(
                     "if controller {id} blocks that upgrade, first run `kraft-bridge serve` once as an observer \
-                     with node.id={id}; see \"Unregister a retired controller\" in docs/serve.md"
+                     with node.id={id}; see \"Unregister a retired controller\" in docs/guides/serve.md"
                 ),
             )
     }

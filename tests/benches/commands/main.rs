@@ -6,8 +6,8 @@
 //! cargo bench --bench commands -- --help                              all options
 //! ```
 //!
-//! Each result replaces the earlier one of its row and size in `docs/benchmarks.json`, from which the table and the
-//! plot in `docs/benchmarks.md` are generated. That page describes the method.
+//! Each result replaces the earlier one of its row and size in `docs/reference/benchmarks.json`, from which the table and the
+//! plot in `docs/reference/benchmarks.md` are generated. That page describes the method.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
@@ -43,7 +43,7 @@ use row::Row;
 
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
-/// Measure whole commands, and update docs/benchmarks.md. Run it in the root of the repository.
+/// Measure whole commands, and update docs/reference/benchmarks.md. Run it in the root of the repository.
 #[derive(Parser)]
 struct Options {
     /// Partition counts, as multiples of 1000

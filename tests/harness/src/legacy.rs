@@ -232,7 +232,7 @@ impl LegacyCluster {
     }
 
     /// Rolls the brokers to a newer version, calling `wait` after each. They keep the old inter-broker
-    /// protocol until their next restart. The controller is last, as in docs/manual-migration.md.
+    /// protocol until their next restart. The controller is last, as in docs/guides/manual-migration.md.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Checks of what a migration must preserve, allowing for the differences in docs/migrated-metadata.md.
+//! Checks of what a migration must preserve, allowing for the differences in docs/reference/migrated-metadata.md.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

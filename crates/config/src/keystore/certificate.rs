@@ -75,7 +75,7 @@ impl CertificateProblem {
             Self::DsaKey | Self::ShortRsaKey(_) => format!(
                 "create a key store with `keytool -genkeypair -keystore NEW_STORE -alias ALIAS -keyalg RSA \
                  -keysize {RSA_BITS_MIN} -validity 365 -ext san={}` and the same subject, then sign or trust \
-                 its certificate like the old one (docs/serve.md, Reissue old certificates)",
+                 its certificate like the old one (docs/guides/serve.md, Reissue old certificates)",
                 alternative_name(host)
             ),
             Self::Authority(..) => format!(

@@ -9,7 +9,7 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "upgrade or reconfigure the client, or plan with `--release-version 3.9`. The count never falls, so \
             accept this version once it has stopped rising",
         note: "`--accept request-version-removed@OffsetCommit-v1` accepts one version. This is a warning if brokers \
-            or current clients also send the version to this cluster. See [Check the clients](../clients.md)";
+            or current clients also send the version to this cluster. See [Check the clients](../guides/clients.md)";
     ClientIncompatible = "client-incompatible", Blocker(ByCode),
         summary: "a client is known to fail after the migration, whichever request versions it has sent",
         impact: "the symptom depends on the client",
@@ -33,7 +33,7 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the request versions that clients send to a broker are unknown",
         impact: "applications can fail after the migration, some without an error",
         fix: "before a broker restarts, pass `--broker-metrics SOURCE` to `plan` or `plan --refresh`, as \
-            docs/clients.md describes",
+            docs/guides/clients.md describes",
         is_inconclusive: true;
 
     "Applications: ZooKeeper and controllers", DEFAULT:

@@ -79,12 +79,12 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
             were created since",
         fix: "stop the controllers of that attempt, and never start them again. Once all brokers have their \
             ZooKeeper-mode files, delete /migration with zookeeper-shell.sh. See \"An earlier attempt was rolled \
-            back by hand\" in docs/troubleshooting.md",
+            back by hand\" in docs/guides/troubleshooting.md",
         in_plan: CausedByApply;
     MigrationEnabled = "migration-enabled", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",
-        fix: "if its controllers still run, stop them, or adopt it as docs/begun-by-hand.md describes",
+        fix: "if its controllers still run, stop them, or adopt it as docs/guides/begun-by-hand.md describes",
         in_plan: CausedByApply;
     Unreadable = "unreadable", Blocker(PerZnode),
         summary: "a znode cannot be read",

@@ -72,7 +72,7 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
             brokers are stopped, replace that option and `--bootstrap-server` with \
             `--authorizer-properties zookeeper.connect=HOST:2181/CHROOT`. The controllers of an online \
             migration do not wait for this finding. `verify` reports it as a warning, and [lists the \
-            decisions that change](../verify.md#acls-with-a-cidr-range)";
+            decisions that change](../guides/verify.md#acls-with-a-cidr-range)";
     InvalidCidrAcl = "invalid-cidr-acl", Warning,
         summary: "the host of an ACL contains a slash, but is not a valid CIDR range",
         impact: "migrated unchanged; the ACL has never matched, and does not in Kafka 4.4 either",

@@ -186,7 +186,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     ProgramNotChecked = "program-not-checked", Warning,
         summary: "the executor does not check whether a program can start",
         impact: "if the program is missing or broken, its node stays down",
-        fix: "check it by hand, or add the verb `check` to the executor, as docs/executors.md describes",
+        fix: "check it by hand, or add the verb `check` to the executor, as docs/guides/executors.md describes",
         is_inconclusive: true;
     FallbackCannotStart = "fallback-cannot-start", Warning,
         summary: "a program that only a rollback, a revert or an undo needs cannot start",

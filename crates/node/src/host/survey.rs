@@ -77,7 +77,7 @@ impl Survey {
     pub(super) fn run(self) -> anyhow::Result<Surveyed> {
         ensure!(
             Path::new("/run/systemd/system").is_dir(),
-            "the host does not run systemd; use --broker-config and hooks instead (docs/executors.md)"
+            "the host does not run systemd; use --broker-config and hooks instead (docs/guides/executors.md)"
         );
         ensure!(
             rustix::process::geteuid().is_root(),

@@ -340,7 +340,7 @@ mod tests {
 
     #[test]
     fn documentation_lists_every_rule_with_its_effect() {
-        let document = include_str!("../../../../docs/parity-report.md");
+        let document = include_str!("../../../../docs/reference/parity-report.md");
         for (code, effect, ..) in Rule::ALL.iter().map(|rule| rule.row()) {
             let list = match effect {
                 Effect::Problem => "data.problems",

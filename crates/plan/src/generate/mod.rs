@@ -5,7 +5,7 @@
 //!                                    Options, random ┴─▶ Generated           manifest, files, findings
 //! ```
 //!
-//! `docs/convert-configuration.md` lists the changes.
+//! `docs/reference/convert-configuration.md` lists the changes.
 
 mod adopt;
 mod apache;

@@ -28,7 +28,7 @@ pub(super) enum Mismatch {
 pub(super) fn stale_capture(brokers: &[NodeId], is_past_rollback: bool) -> String {
     let fix = if is_past_rollback {
         "A start in KRaft mode was also requested, so the replicas may have diverged. Stop all brokers, and see \
-         \"The source is out of date\" in docs/troubleshooting.md"
+         \"The source is out of date\" in docs/guides/troubleshooting.md"
     } else {
         "Run `kraft-bridge rollback PLAN --apply`, and then `kraft-bridge apply PLAN` again"
     };

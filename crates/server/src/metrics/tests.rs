@@ -13,7 +13,7 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from crates/server/src/metrics. Run `UPDATE_DOCS=1 cargo test` to update this page. -->
 
-A controller serves these metrics at [`/metrics`](../serve.md#monitor-a-controller), in the OpenMetrics text format
+A controller serves these metrics at [`/metrics`](../guides/serve.md#monitor-a-controller), in the OpenMetrics text format
 that Prometheus reads. All are gauges. The `kafka_*` names are those that the Prometheus JMX exporter gives Apache
 Kafka's metrics with `lowercaseOutputName: true`, so existing dashboards keep working.
 

@@ -51,7 +51,7 @@ impl Deployment {
         let content = platform.read_backup()?.context(
             "a migration has begun, but kraft-bridge has no backup of the brokers' original \
              definitions; continue with the plan or the tool that began the migration, or adopt it with \
-             --broker-config (docs/begun-by-hand.md)",
+             --broker-config (docs/guides/begun-by-hand.md)",
         )?;
         serde_json::from_reader(GzDecoder::new(content.as_slice())).context(
             "the backup of the original definitions is invalid; use the kraft-bridge build that wrote it",

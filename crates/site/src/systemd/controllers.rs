@@ -118,8 +118,7 @@ impl Discovery {
                     "no systemd service on {} was found to run controller {id}",
                     remote.name
                 );
-                let fix =
-                    "start it as one, or adopt the migration with --broker-config (docs/begun-by-hand.md)";
+                let fix = "start it as one, or adopt the migration with --broker-config (docs/guides/begun-by-hand.md)";
                 bail!(
                     [&problem, &reasons.unwrap_or_default(), fix]
                         .iter()

@@ -1,6 +1,6 @@
 //! Values of the `event` log field, which marks the milestones of a migration.
 //!
-//! Monitoring depends on these names, so they are stable. `docs/log-events.md` lists them.
+//! Monitoring depends on these names, so they are stable. `docs/reference/log-events.md` lists them.
 
 /// The copy is waiting for controllers, brokers or an operator.
 pub const WAITING: &str = "waiting";

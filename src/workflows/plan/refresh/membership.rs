@@ -186,7 +186,7 @@ pub(super) fn needs_rollback(plan: &Plan, voters: &Voters, position: &Position, 
 
 /// Returns the error for a move after which empty controllers could elect a leader that lacks committed metadata.
 fn no_leader(reason: &str, is_majority_lost: bool) -> anyhow::Error {
-    const RECOVERY: &str = "see \"A majority of the controllers is lost\" in docs/troubleshooting.md";
+    const RECOVERY: &str = "see \"A majority of the controllers is lost\" in docs/guides/troubleshooting.md";
     if is_majority_lost {
         anyhow!(
             "the quorum has lost its majority: the latest changes to topics, leaders, configs and ACLs are gone if \

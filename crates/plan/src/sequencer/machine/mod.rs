@@ -619,7 +619,7 @@ fn check_goal(manifest: &Manifest, history: &History, goal: Goal) -> Result<(), 
     match manifest.method {
         Method::Offline if has_lost_replica => Err(Rejection::Unsupported(
             "it accepts replica-in-sync-missing, but a broker that has lost a replica must not start before other \
-             leaders are elected; migrate manually, as docs/troubleshooting.md describes",
+             leaders are elected; migrate manually, as docs/guides/troubleshooting.md describes",
         )),
         Method::Online if has_combined_nodes => Err(Rejection::Unsupported(
             "an online migration requires controllers that are not brokers",

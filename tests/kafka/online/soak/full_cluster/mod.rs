@@ -1,4 +1,4 @@
-//! Online migrations as described in docs/manual-migration.md: under continuous load, and with rollback. Slow
+//! Online migrations as described in docs/guides/manual-migration.md: under continuous load, and with rollback. Slow
 //! and timing-sensitive, so run separately in release mode:
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! The steps of docs/manual-migration.md and docs/after-migration.md, while a client produces and consumes.
+//! The steps of docs/guides/manual-migration.md and docs/guides/after-migration.md, while a client produces and consumes.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! The steps of docs/manual-migration.md exit with 0 on a healthy cluster, and nonzero after an operator
+//! The steps of docs/guides/manual-migration.md exit with 0 on a healthy cluster, and nonzero after an operator
 //! error.
 
 use kraft_bridge_harness::{Properties, Tool, Znodes};

@@ -154,7 +154,7 @@ fn install_by_hand(cluster: &Cluster) {
 }
 
 fn write_documented_hooks(cluster: &Cluster) {
-    let scripts = include_str!("../../../../../docs/executors.md")
+    let scripts = include_str!("../../../../../docs/guides/executors.md")
         .split("```bash\n")
         .skip(1);
     for (name, rest) in ["hook", "node-hook"].into_iter().zip(scripts) {
