@@ -1,6 +1,7 @@
-//! Each source release beside the newest release in dual write, and the rollback from there: `./test soak pairs`.
+//! Each source release beside the newest release in dual write, the rollback from there, and then a complete
+//! migration: `./test soak pairs`.
 //!
-//! Apache Kafka documents neither, so `plan` relies on these tests.
+//! Apache Kafka documents neither the mixed cluster nor its rollback, so `plan` relies on these tests.
 
 mod scenario;
 mod sources;
@@ -8,6 +9,13 @@ mod sources;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 
 use self::scenario::Scenario;
+
+/// Rolls back from the last point of rollback, and then migrates to the end.
+fn roll_back_and_migrate(version: &'static str) {
+    let scenario = Scenario::start(version);
+    scenario.roll_back(scenario.upgrade(), "");
+    scenario.migrate();
+}
 
 #[test]
 #[ignore = "soak test"]
@@ -22,45 +30,36 @@ fn kafka_3_9_rolls_back_after_a_crash_and_migrates() {
 
 #[test]
 #[ignore = "soak test"]
-fn kafka_3_8_with_an_old_protocol_rolls_back() {
-    let scenario = Scenario::start("3.8.1");
-    scenario.roll_back(scenario.upgrade(), "");
+fn kafka_3_8_with_an_old_protocol_rolls_back_and_migrates() {
+    roll_back_and_migrate("3.8.1");
 }
 
 #[test]
 #[ignore = "soak test"]
-fn kafka_3_7_with_two_log_dirs_rolls_back() {
-    let scenario = Scenario::start("3.7.2");
-    scenario.roll_back(scenario.upgrade(), "");
+fn kafka_3_7_with_two_log_dirs_rolls_back_and_migrates() {
+    roll_back_and_migrate("3.7.2");
 }
 
 #[test]
 #[ignore = "soak test"]
 fn kafka_3_6_rolls_back_and_migrates() {
-    let scenario = Scenario::start("3.6.2");
-    scenario.roll_back(scenario.upgrade(), "");
-    scenario.migrate();
+    roll_back_and_migrate("3.6.2");
 }
 
 #[test]
 #[ignore = "soak test"]
-fn kafka_3_5_rolls_back() {
-    let scenario = Scenario::start("3.5.2");
-    scenario.roll_back(scenario.upgrade(), "");
+fn kafka_3_5_rolls_back_and_migrates() {
+    roll_back_and_migrate("3.5.2");
 }
 
 #[test]
 #[ignore = "soak test"]
 fn kafka_3_4_rolls_back_and_migrates() {
-    let scenario = Scenario::start("3.4.1");
-    scenario.roll_back(scenario.upgrade(), "");
-    scenario.migrate();
+    roll_back_and_migrate("3.4.1");
 }
 
 #[test]
 #[ignore = "soak test"]
 fn kafka_2_8_rolls_back_and_migrates() {
-    let scenario = Scenario::start("2.8.2");
-    scenario.roll_back(scenario.upgrade(), "");
-    scenario.migrate();
+    roll_back_and_migrate("2.8.2");
 }
