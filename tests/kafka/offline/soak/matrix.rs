@@ -21,14 +21,8 @@ fn controlled_shutdown(from: &'static str, to: &'static str) -> Case {
 
 #[test]
 #[ignore = "soak test"]
-fn from_3_9_to_3_9_with_one_controller() {
-    scenarios::migrate_and_check(&Case::new(KAFKA_3_9, KAFKA_3_9));
-}
-
-#[test]
-#[ignore = "soak test"]
-fn from_3_9_to_3_9_with_three_controllers() {
-    scenarios::migrate_and_check(&Case {
+fn from_3_9_to_3_9_with_three_controllers_and_late_broker() {
+    scenarios::migrate_with_late_broker(&Case {
         controllers: 3,
         ..Case::new(KAFKA_3_9, KAFKA_3_9)
     });
@@ -118,12 +112,6 @@ fn from_0_10_2_to_newest() {
 #[ignore = "soak test"]
 fn from_0_8_2_to_newest() {
     old_releases::migrate_and_check("0.8.2.2");
-}
-
-#[test]
-#[ignore = "soak test"]
-fn from_3_9_to_3_9_with_a_late_broker() {
-    scenarios::migrate_with_late_broker(&Case::new(KAFKA_3_9, KAFKA_3_9));
 }
 
 #[test]
