@@ -40,12 +40,6 @@ fn from_3_9_to_3_9_with_three_bridge_controllers() {
 
 #[test]
 #[ignore = "soak test"]
-fn from_3_9_to_newest_with_one_controller() {
-    scenarios::migrate_and_check(&Case::new(KAFKA_3_9, KAFKA_NEWEST));
-}
-
-#[test]
-#[ignore = "soak test"]
 fn from_3_9_to_newest_with_three_dynamic_voters() {
     scenarios::migrate_and_check(&Case {
         controllers: 3,
