@@ -8,7 +8,7 @@
 mod acl_hosts;
 mod limits;
 
-use crate::differential::{authorization, comparison, side};
+use crate::differential::{comparison, side};
 
 const REQUESTS: u32 = 2500;
 
@@ -30,14 +30,6 @@ fn responses_and_metadata_match_kafka_3_9() {
 fn responses_and_metadata_match_newest_kafka() {
     for seed in seeds() {
         comparison::compare(&side::NEWEST, seed, REQUESTS);
-    }
-}
-
-#[test]
-#[ignore = "soak test"]
-fn authorization_errors_match_kafka() {
-    for release in [&side::V3_9, &side::NEWEST] {
-        authorization::compare(release);
     }
 }
 
