@@ -2,7 +2,7 @@
 //! RPCs and on-disk files.
 //!
 //! Every test ends by comparing the voters' logs byte by byte and scanning the process output for faults.
-//! `./test soak mixed_quorum` covers both releases with both kinds of voters.
+//! `./test soak mixed_quorum` covers the other combinations of release and kind of voters.
 
 mod broker;
 mod exchange;
@@ -21,31 +21,44 @@ mod teardown;
 mod watch;
 
 use kraft_bridge_harness::Voters;
-use quorum::{Case, NEWEST, V3_9};
+use quorum::{Case, NEWEST, Release, V3_9};
+
+// The quorum on which each scenario runs here. The soak tests run it on the other three.
+const FAULTS: (Release, Voters) = (V3_9, Voters::Static);
+const STABLE_LEADER: (Release, Voters) = (V3_9, Voters::Dynamic);
+const LEADERS: (Release, Voters) = (NEWEST, Voters::Dynamic);
+const EXCHANGE: (Release, Voters) = (NEWEST, Voters::Dynamic);
+const SNAPSHOTS: (Release, Voters) = (V3_9, Voters::Static);
+const SCRAM: (Release, Voters) = (V3_9, Voters::Dynamic);
 
 #[test]
 fn static_quorum_with_kafka_3_9_survives_faults() {
-    faults::every_node_survives_every_fault(Case::new(V3_9, Voters::Static, 1));
+    let (release, voters) = FAULTS;
+    faults::every_node_survives_every_fault(Case::new(release, voters, 1));
 }
 
 #[test]
 fn kafka_3_9_dynamic_voters_follow_bridge_leader() {
-    stable_leader::kafka_follows_bridge_leader(V3_9, Voters::Dynamic);
+    let (release, voters) = STABLE_LEADER;
+    stable_leader::kafka_follows_bridge_leader(release, voters);
 }
 
 #[test]
 fn every_voter_can_lead_with_newest_kafka() {
-    leaders::every_voter_can_lead(NEWEST, Voters::Dynamic, 1);
+    let (release, voters) = LEADERS;
+    leaders::every_voter_can_lead(release, voters, 1);
 }
 
 #[test]
 fn log_directories_are_interchangeable_with_newest_kafka() {
-    exchange::swap_directories(NEWEST, Voters::Dynamic);
+    let (release, voters) = EXCHANGE;
+    exchange::swap_directories(release, voters);
 }
 
 #[test]
 fn snapshots_are_exchanged_with_kafka_3_9() {
-    snapshots::wiped_node_fetches_snapshot(V3_9, Voters::Static);
+    let (release, voters) = SNAPSHOTS;
+    snapshots::wiped_node_fetches_snapshot(release, voters);
 }
 
 #[test]
@@ -55,5 +68,6 @@ fn voters_are_added_and_removed_with_kafka_3_9() {
 
 #[test]
 fn scram_from_the_log_works_with_kafka_3_9() {
-    security::switch_to_scram(V3_9, Voters::Dynamic);
+    let (release, voters) = SCRAM;
+    security::switch_to_scram(release, voters);
 }

@@ -1,4 +1,4 @@
-//! The `mixed_quorum` tests for both releases, both kinds of quorum, and one or two kraft-bridge nodes. Also
+//! The `mixed_quorum` tests for the quorums that the Kafka tier omits, with one or two kraft-bridge nodes. Also
 //! covers followers behind the log start offset, auto-join, the upgrade to dynamic voters, mutual TLS, and
 //! failover under load. Slow, so run separately:
 //!
@@ -15,31 +15,49 @@ mod retired;
 
 use kraft_bridge_harness::Voters;
 
+use super::{EXCHANGE, FAULTS, LEADERS, SCRAM, SNAPSHOTS, STABLE_LEADER};
 use crate::mixed_quorum::member::Implementation;
 use crate::mixed_quorum::quorum::{Case, NEWEST, Release, V3_9};
 use crate::mixed_quorum::{exchange, faults, leaders, membership, security, snapshots, stable_leader};
 
-/// Runs a scenario for both releases and both kinds of quorum.
+/// Both releases with both kinds of voters.
+const QUORUMS: [(Release, Voters); 4] = [
+    (V3_9, Voters::Static),
+    (V3_9, Voters::Dynamic),
+    (NEWEST, Voters::Static),
+    (NEWEST, Voters::Dynamic),
+];
+
+/// Runs a scenario on each of [`QUORUMS`].
 fn for_each_quorum(name: &str, scenario: impl Fn(Release, Voters)) {
-    for release in [V3_9, NEWEST] {
-        for voters in [Voters::Static, Voters::Dynamic] {
-            scenario(release, voters);
-            println!("{name}: {} {voters:?}", release.version);
-        }
+    run_on(name, QUORUMS, scenario);
+}
+
+/// Runs a scenario on each of [`QUORUMS`] except the one that the Kafka tier has `covered`.
+fn for_other_quorums(name: &str, covered: (Release, Voters), scenario: impl Fn(Release, Voters)) {
+    run_on(name, QUORUMS.into_iter().filter(|it| *it != covered), scenario);
+}
+
+fn run_on(
+    name: &str,
+    quorums: impl IntoIterator<Item = (Release, Voters)>,
+    scenario: impl Fn(Release, Voters),
+) {
+    for (release, voters) in quorums {
+        scenario(release, voters);
+        println!("{name}: {} {voters:?}", release.version);
     }
 }
 
 #[test]
 #[ignore = "soak test"]
 fn every_node_survives_every_fault() {
-    for bridge_nodes in [1, 2] {
-        for_each_quorum(
-            &format!("faults, {bridge_nodes} kraft-bridge nodes"),
-            |release, voters| {
-                faults::every_node_survives_every_fault(Case::new(release, voters, bridge_nodes));
-            },
-        );
-    }
+    for_other_quorums("faults, 1 kraft-bridge node", FAULTS, |release, voters| {
+        faults::every_node_survives_every_fault(Case::new(release, voters, 1));
+    });
+    for_each_quorum("faults, 2 kraft-bridge nodes", |release, voters| {
+        faults::every_node_survives_every_fault(Case::new(release, voters, 2));
+    });
 }
 
 #[test]
@@ -56,32 +74,34 @@ fn every_node_survives_faults_with_two_kafka_releases() {
 #[test]
 #[ignore = "soak test"]
 fn every_voter_can_lead() {
-    for bridge_nodes in [1, 2] {
-        for_each_quorum(
-            &format!("leadership, {bridge_nodes} kraft-bridge nodes"),
-            |release, voters| {
-                leaders::every_voter_can_lead(release, voters, bridge_nodes);
-            },
-        );
-    }
+    for_other_quorums("leadership, 1 kraft-bridge node", LEADERS, |release, voters| {
+        leaders::every_voter_can_lead(release, voters, 1);
+    });
+    for_each_quorum("leadership, 2 kraft-bridge nodes", |release, voters| {
+        leaders::every_voter_can_lead(release, voters, 2);
+    });
 }
 
 #[test]
 #[ignore = "soak test"]
 fn kafka_follows_bridge_leader() {
-    for_each_quorum("kraft-bridge leader", stable_leader::kafka_follows_bridge_leader);
+    for_other_quorums(
+        "kraft-bridge leader",
+        STABLE_LEADER,
+        stable_leader::kafka_follows_bridge_leader,
+    );
 }
 
 #[test]
 #[ignore = "soak test"]
 fn log_directories_are_interchangeable() {
-    for_each_quorum("directories", exchange::swap_directories);
+    for_other_quorums("directories", EXCHANGE, exchange::swap_directories);
 }
 
 #[test]
 #[ignore = "soak test"]
 fn wiped_node_fetches_snapshot() {
-    for_each_quorum("checkpoints", snapshots::wiped_node_fetches_snapshot);
+    for_other_quorums("checkpoints", SNAPSHOTS, snapshots::wiped_node_fetches_snapshot);
 }
 
 #[test]
@@ -96,9 +116,8 @@ fn lagging_follower_fetches_snapshot() {
 #[test]
 #[ignore = "soak test"]
 fn voters_are_added_and_removed() {
-    for release in [V3_9, NEWEST] {
-        membership::add_and_remove_voters(release);
-    }
+    // The Kafka tier covers Kafka 3.9.
+    membership::add_and_remove_voters(NEWEST);
     auto_join::voters_auto_join();
     for leader in [1, 2] {
         auto_join::static_voters_become_dynamic(leader);
@@ -115,7 +134,7 @@ fn retired_controllers_do_not_block_upgrades() {
 #[ignore = "soak test"]
 fn controllers_authenticate_to_each_other() {
     for_each_quorum("certificates", certificates::mutual_tls_works);
-    for_each_quorum("passwords", security::switch_to_scram);
+    for_other_quorums("passwords", SCRAM, security::switch_to_scram);
 }
 
 #[test]
