@@ -12,7 +12,6 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::Escaped;
 use kraft_bridge_terminal::Terminal;
 use serde::Serialize;
-use similar::{Algorithm, ChangeTag};
 
 /// The keys whose values are expected to differ between brokers, and between controllers.
 const BROKER_IDENTITY: &[&str] = &["broker.id", "node.id"];
@@ -144,15 +143,13 @@ impl Change {
 
 /// Returns the removed and added lines with their signs, except for empty lines.
 fn changed_lines(old: &[Line], new: &[Line]) -> Vec<(char, Line)> {
-    let operations = similar::capture_diff_slices(Algorithm::Myers, old, new);
-    let changes = operations
-        .iter()
-        .flat_map(|operation| operation.iter_changes(old, new));
-    let changes = changes.filter_map(|change| match change.tag() {
-        ChangeTag::Delete => Some(('-', change.value())),
-        ChangeTag::Insert => Some(('+', change.value())),
-        ChangeTag::Equal => None,
-    });
+    let changes = diff::slice(old, new)
+        .into_iter()
+        .filter_map(|change| match change {
+            diff::Result::Left(line) => Some(('-', line.clone())),
+            diff::Result::Right(line) => Some(('+', line.clone())),
+            diff::Result::Both(..) => None,
+        });
     changes.filter(|(_, line)| !line.redacted().is_empty()).collect()
 }
 

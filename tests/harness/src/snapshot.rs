@@ -3,8 +3,6 @@
 use std::path::Path;
 use std::{env, fs};
 
-use similar::TextDiff;
-
 /// Asserts that the file at `path`, relative to the repository root, contains `actual`.
 ///
 /// With `UPDATE_DOCS=1` in the environment, writes the file instead. Review the change with `git diff`.
@@ -26,8 +24,6 @@ pub fn assert_snapshot(path: &str, actual: &str) {
     let expected = expected.unwrap_or_else(|error| error.to_string());
     panic!(
         "{path} is out of date; run `UPDATE_DOCS=1 cargo test` and review `git diff`\n{}",
-        TextDiff::from_lines(expected.as_str(), actual)
-            .unified_diff()
-            .header("expected", "actual")
+        diffy::create_patch(&expected, actual)
     );
 }

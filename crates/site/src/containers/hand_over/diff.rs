@@ -1,6 +1,6 @@
 //! The diff of two YAML files, without the values that may be credentials.
 
-use similar::TextDiff;
+use diffy::DiffOptions;
 
 use super::is_secret;
 
@@ -20,10 +20,14 @@ const REFERENCES: [&str; 9] = [
 /// Returns a unified diff; it is empty if nothing but secrets differ.
 pub(in crate::containers) fn diff(name: &str, old: &str, new: &str) -> String {
     let [old, new] = [old, new].map(redacted);
-    TextDiff::from_lines(&old, &new)
-        .unified_diff()
-        .context_radius(2)
-        .header(name, name)
+    if old == new {
+        return String::new();
+    }
+    DiffOptions::new()
+        .set_context_len(2)
+        .set_original_filename(name.to_owned())
+        .set_modified_filename(name.to_owned())
+        .create_patch(&old, &new)
         .to_string()
 }
 
