@@ -17,20 +17,25 @@ use kraft_bridge_site::containers::kubernetes::StatefulSet;
         .conflicts_with_all(["broker_config", "refresh", "from", "controller_log_dir"])
 ))]
 pub(super) struct ContainerArgs {
-    /// The files of the running Docker Compose project, instead of --broker-config. --controller is then optional.
+    /// The files of the running Compose project.
     #[arg(long, value_name = "FILE", num_args = 1.., group = "platform")]
     compose: Vec<PathBuf>,
-    /// The brokers' StatefulSet, instead of --broker-config. --controller is then optional.
+    /// The brokers' StatefulSet.
     #[arg(long, value_name = "NAME", group = "platform")]
     statefulset: Option<String>,
-    /// The namespace of the StatefulSet [default: that of the context].
+    /// The namespace of the StatefulSet.
+    ///
+    /// The default is that of the context.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["compose", "broker_config", "refresh"])]
     namespace: Option<String>,
     /// The kubectl context [default: the current one].
     #[arg(long, value_name = "NAME", conflicts_with_all = ["compose", "broker_config", "refresh"])]
+    #[arg(hide_short_help = true)]
     context: Option<String>,
-    /// The image of the target release, or of another one that an upgrade or a revert needs, as in 3.9=IMAGE; can be
-    /// repeated. Also valid with --refresh [default: cp-kafka for its users, or else apache/kafka].
+    /// The image of the target release.
+    ///
+    /// The default is cp-kafka for its users, or else apache/kafka. Repeat it for another release that an upgrade or a
+    /// revert needs, as in 3.9=IMAGE. Also valid with --refresh.
     #[arg(long, value_name = "[RELEASE=]IMAGE", conflicts_with = "broker_config")]
     pub(super) image: Vec<ImageChoice>,
 }

@@ -14,18 +14,23 @@ use crate::workflows::plan::HostOptions;
 #[command(next_help_heading = "Hosts with systemd")]
 #[command(group(ArgGroup::new("hosts").conflicts_with_all(["broker_config", "platform", "image", "namespace", "context"])))]
 pub(super) struct HostArgs {
-    /// A broker's host, instead of --broker-config; --controller is then optional. The other brokers are reached under
-    /// their advertised names, unless you list their hosts too. Also valid with --refresh.
+    /// The host of any broker.
+    ///
+    /// The other brokers are reached under their advertised names, unless you list their hosts too. Also valid with
+    /// --refresh.
     #[arg(long, value_name = "[USER@]HOST", num_args = 1.., group = "hosts")]
     ssh: Vec<String>,
-    /// Like --ssh, with the hosts and connections of an Ansible inventory.
+    /// An Ansible inventory, instead of --ssh.
     #[arg(long, value_name = "INVENTORY", group = "hosts")]
     ansible: Option<PathBuf>,
     /// The inventory's hosts to contact: those of this cluster's brokers and controllers [default: all].
     #[arg(long, value_name = "PATTERN", requires = "ansible", conflicts_with = "ssh")]
+    #[arg(hide_short_help = true)]
     ansible_hosts: Option<String>,
-    /// A binary release of Apache Kafka to install: the target, and any other that an upgrade or a revert needs; can be
-    /// repeated. An adjacent .sha512 file is checked. Also valid with --refresh.
+    /// A binary release of Apache Kafka to install.
+    ///
+    /// Pass the target, and any other that an upgrade or a revert needs; can be repeated. An adjacent .sha512 file is
+    /// checked. Also valid with --refresh.
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["broker_config", "platform"])]
     kafka_archive: Vec<PathBuf>,
 }

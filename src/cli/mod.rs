@@ -68,7 +68,7 @@ const LONG_VERSION: &str = env!("KRAFT_BRIDGE_VERSION");
 #[derive(Debug, Parser)]
 #[command(name = "kraft-bridge", version, long_version = LONG_VERSION, max_term_width = 100, after_help = AFTER_HELP)]
 struct Cli {
-    /// Print results as JSON, and logs as one JSON object per line.
+    /// Print results as JSON, and logs as JSON lines.
     #[arg(long, global = true, display_order = 100)]
     json: bool,
     #[command(subcommand)]

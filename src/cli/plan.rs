@@ -25,6 +25,12 @@ use crate::apply::process_settings;
 use crate::workflows::clients::ClientOptions;
 use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
 
+// The headings of the options that only `--help` shows.
+const CONTROLLERS: &str = "Controllers";
+const RELEASES: &str = "Releases";
+const CONNECTIONS: &str = "Connections";
+const CLIENTS: &str = "Client checks";
+
 /// Generate the configuration and the steps to migrate a cluster.
 ///
 /// Reads the brokers' files and the running cluster, and changes neither. The plan directory contains secrets,
@@ -37,33 +43,20 @@ use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_p
 /// Exit status: 0 if there are no blockers, 1 if there are.
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// A broker's current server.properties, or its container's environment file; one for each broker. With
-    /// --refresh, only for new, replaced or changed brokers.
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["refresh", "platform", "hosts"], num_args = 1..)]
-    broker_config: Vec<PathBuf>,
-    /// A controller's id and listener; one for each controller. With a broker's id, that broker also becomes a
-    /// controller (offline only). With --refresh, the new address of a controller whose host is lost.
-    #[arg(long, value_name = "ID@HOST:PORT", num_args = 1.., value_delimiter = ',', value_parser = controller)]
-    controller: Vec<(NodeId, Endpoint)>,
-    /// Directory of a controller's metadata log, in which {id} stands for its id. Controllers that share a host
-    /// get DIR/ID. A combined node uses its first log directory instead. The default is /var/lib/kafka-controller.
-    #[arg(long, value_name = "DIR")]
-    controller_log_dir: Option<PathBuf>,
     /// One full shutdown, or rolling restarts.
-    #[arg(long, value_parser = method())]
+    #[arg(long, value_name = "offline|online", value_parser = method(), hide_possible_values = true)]
     method: Option<Method>,
-    /// Online: the controllers that write to both KRaft and ZooKeeper [default: kraft-bridge, unless a plugin must run
-    /// in them]. With --refresh, `kraft-bridge` replaces those of a migration that is stuck.
-    #[arg(long, value_name = "KIND", value_parser = controller_kind())]
-    controllers: Option<ControllerKind>,
-    /// Kafka release that the cluster runs at the end [default: that of --image or the newest --kafka-archive, or the newest].
-    #[arg(long, value_name = "RELEASE")]
-    release_version: Option<Release>,
-    /// Directory to write the plan to; must be new or empty.
+    /// A new or empty directory for the plan.
     #[arg(long, value_name = "PLAN", required_unless_present = "refresh")]
     output: Option<PathBuf>,
-    /// Update this plan for the brokers and settings that the cluster has now, in any phase. Keeps its credentials,
-    /// manual edits and progress.
+    /// Treat blockers with this code as warnings.
+    ///
+    /// The code is shown in brackets. Applies everywhere or at one znode; can be repeated.
+    #[arg(long, value_name = "CODE[@ZNODE]")]
+    accept: Vec<Acceptance>,
+    /// Update this plan after the cluster has changed.
+    ///
+    /// Reads the current brokers and settings, in any phase. Keeps the plan's credentials, manual edits and progress.
     #[arg(long, value_name = "PLAN", conflicts_with_all = [
         "method", "release_version", "output", "zookeeper_jaas", "command_config", "dynamic_quorum",
         "keep_controllers", "metrics", "source_release",
@@ -72,56 +65,91 @@ pub(crate) struct Plan {
     /// With --refresh: a broker that is permanently gone.
     #[arg(long, value_name = "ID", num_args = 1.., value_delimiter = ',')]
     #[arg(requires = "refresh", conflicts_with = "output")]
+    #[arg(hide_short_help = true)]
     remove_broker: Vec<NodeId>,
+    #[command(flatten)]
+    hosts: HostArgs,
+    #[command(flatten)]
+    containers: ContainerArgs,
+    /// Each broker's file; also needs --controller.
+    ///
+    /// Its current server.properties, or its container's environment file. With --refresh, only for new, replaced or
+    /// changed brokers.
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["refresh", "platform", "hosts"], num_args = 1..)]
+    #[arg(help_heading = "Other deployments")]
+    broker_config: Vec<PathBuf>,
+    /// A controller's id and listener; one for each controller. Optional for hosts with systemd and for containers.
+    /// With a broker's id, that broker also becomes a controller (offline only).
+    /// With --refresh, the new address of a controller whose host is lost.
+    #[arg(long, value_name = "ID@HOST:PORT", num_args = 1.., value_delimiter = ',', value_parser = controller)]
+    #[arg(help_heading = CONTROLLERS, hide_short_help = true)]
+    controller: Vec<(NodeId, Endpoint)>,
+    /// Directory of a controller's metadata log, in which {id} stands for its id. Controllers that share a host
+    /// get DIR/ID. A combined node uses its first log directory instead. The default is /var/lib/kafka-controller.
+    #[arg(long, value_name = "DIR")]
+    #[arg(help_heading = CONTROLLERS, hide_short_help = true)]
+    controller_log_dir: Option<PathBuf>,
+    /// Online: the controllers that write to both KRaft and ZooKeeper [default: kraft-bridge, unless a plugin must run
+    /// in them]. With --refresh, `kraft-bridge` replaces those of a migration that is stuck.
+    #[arg(long, value_name = "KIND", value_parser = controller_kind())]
+    #[arg(help_heading = CONTROLLERS, hide_short_help = true)]
+    controllers: Option<ControllerKind>,
+    /// Keep the voters in the metadata log (KIP-853) instead of controller.quorum.voters.
+    #[arg(long)]
+    #[arg(help_heading = CONTROLLERS, hide_short_help = true)]
+    dynamic_quorum: bool,
+    /// End on kraft-bridge controllers instead of Apache Kafka's.
+    #[arg(long)]
+    #[arg(help_heading = CONTROLLERS, hide_short_help = true)]
+    keep_controllers: bool,
+    /// Address of each kraft-bridge controller's status page and metrics, which have no authentication. If another
+    /// node has the port, the controller gets the next one.
+    #[arg(long, value_name = "ADDRESS:PORT", default_value_t = DEFAULT_METRICS)]
+    #[arg(help_heading = CONTROLLERS, hide_short_help = true)]
+    metrics: SocketAddr,
+    /// Kafka release that the cluster runs at the end [default: that of --image or the newest --kafka-archive, or the newest].
+    #[arg(long, value_name = "RELEASE")]
+    #[arg(help_heading = RELEASES, hide_short_help = true)]
+    release_version: Option<Release>,
+    /// Kafka release that the brokers run, such as 3.6.2. They report only its first two numbers.
+    #[arg(long, value_name = "VERSION")]
+    #[arg(help_heading = RELEASES, hide_short_help = true)]
+    source_release: Option<KafkaVersion>,
+    /// Online: restart the brokers in KRaft mode with Kafka 3.x, and with the target release only after the point of
+    /// no return, as in Apache Kafka's procedure. This takes one more restart. Also valid with --refresh.
+    #[arg(long)]
+    #[arg(help_heading = RELEASES, hide_short_help = true)]
+    upgrade_after_finalize: bool,
     /// The brokers' JAAS file, for its Client section (ZooKeeper) and its KafkaServer section (other brokers).
     #[arg(long, value_name = "FILE")]
+    #[arg(help_heading = CONNECTIONS, hide_short_help = true)]
     zookeeper_jaas: Option<PathBuf>,
     /// Kafka client properties file for the brokers' inter-broker listener, instead of a broker's own
     /// credentials. Its trust store is also used for the controllers.
     #[arg(long, value_name = "FILE")]
+    #[arg(help_heading = CONNECTIONS, hide_short_help = true)]
     command_config: Option<PathBuf>,
-    /// Keep the voters in the metadata log (KIP-853) instead of controller.quorum.voters.
-    #[arg(long)]
-    dynamic_quorum: bool,
-    /// End on kraft-bridge controllers instead of Apache Kafka's.
-    #[arg(long)]
-    keep_controllers: bool,
-    /// Online: restart the brokers in KRaft mode with Kafka 3.x, and with the target release only after the point of
-    /// no return, as in Apache Kafka's procedure. This takes one more restart. Also valid with --refresh.
-    #[arg(long)]
-    upgrade_after_finalize: bool,
-    /// Address of each kraft-bridge controller's status page and metrics, which have no authentication. If another
-    /// node has the port, the controller gets the next one.
-    #[arg(long, value_name = "ADDRESS:PORT", default_value_t = DEFAULT_METRICS)]
-    metrics: SocketAddr,
-    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
-    /// repeated.
-    #[arg(long, value_name = "CODE[@ZNODE]")]
-    accept: Vec<Acceptance>,
     /// Read a capture, a ZooKeeper data directory or a zk:// address instead of the brokers' ensemble, and do
     /// not connect to the brokers. To adopt a finalized migration, the zk:// address for a revert.
     #[arg(long, value_name = "SOURCE")]
+    #[arg(help_heading = CONNECTIONS, hide_short_help = true)]
     from: Option<String>,
-    /// Kafka release that the brokers run, such as 3.6.2. They report only its first two numbers.
-    #[arg(long, value_name = "VERSION")]
-    source_release: Option<KafkaVersion>,
     /// The brokers' metrics, which show the clients that will fail: the URL of a Prometheus JMX exporter, a URL that
     /// ends in /jolokia, jmx://HOST:PORT, or a file with the output of one of them or of JmxTool. {host} and {id}
     /// stand for each broker's, and ID=SOURCE is for one broker; can be repeated. With --refresh, replaces the
     /// sources, and `none` removes them.
     #[arg(long, value_name = "SOURCE", num_args = 1..)]
+    #[arg(help_heading = CLIENTS, hide_short_help = true)]
     broker_metrics: Vec<String>,
     /// Kafka installation whose JmxTool reads a jmx:// source.
     #[arg(long, value_name = "DIR", requires = "broker_metrics")]
+    #[arg(help_heading = CLIENTS, hide_short_help = true)]
     kafka_home: Option<PathBuf>,
     /// A broker's kafka-request.log, for the id, address and principal of the clients that will fail; can be
     /// repeated. Also valid with --refresh.
     #[arg(long, value_name = "FILE", num_args = 1..)]
+    #[arg(help_heading = CLIENTS, hide_short_help = true)]
     request_log: Vec<PathBuf>,
-    #[command(flatten)]
-    hosts: HostArgs,
-    #[command(flatten)]
-    containers: ContainerArgs,
 }
 
 impl Plan {

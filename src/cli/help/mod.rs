@@ -7,7 +7,7 @@ mod tests;
 use std::fmt::Write;
 
 use clap::builder::styling::{AnsiColor, Style, Styles};
-use clap::{Command, CommandFactory};
+use clap::{Arg, Command, CommandFactory};
 
 use self::examples::{EXAMPLES, Example, GROUPS};
 use super::Cli;
@@ -51,7 +51,13 @@ fn with_examples(command: Command) -> Command {
         invocation => format!("  {invocation}"),
     });
     let examples = examples.collect::<Vec<_>>().join("\n");
-    command.after_help(format!("{HEADER}Examples:{HEADER:#}\n{examples}"))
+    let all = format!("{HEADER}Examples:{HEADER:#}\n{examples}");
+    match all.split_once("\n\n") {
+        Some((first, _)) if command.get_arguments().any(Arg::is_hide_short_help_set) => command
+            .after_help(format!("{first}\n\n--help shows more options and examples."))
+            .after_long_help(&all),
+        _ => command.after_help(all),
+    }
 }
 
 /// Lists the commands by task, each with its summary.

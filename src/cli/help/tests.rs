@@ -66,6 +66,15 @@ fn help_fits_80_columns() {
 }
 
 #[test]
+fn short_help_of_plan_fits_40_lines() {
+    let help = command()
+        .term_width(80)
+        .try_get_matches_from(["kraft-bridge", "plan", "-h"]);
+    let text = help.unwrap_err().to_string();
+    assert!(text.lines().count() <= 40, "{text}");
+}
+
+#[test]
 fn commands_page_is_current() {
     let mut page = "# Commands\n\n\
         <!-- Generated from src/cli. Run `UPDATE_DOCS=1 cargo test` to update this page. -->\n\n\
