@@ -9,6 +9,7 @@ mod cleanup;
 mod completions;
 mod container_args;
 mod dump;
+mod explain;
 mod export_metadata;
 mod finalize;
 mod format;
@@ -78,6 +79,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Apply(apply::Apply),
+    Explain(explain::Explain),
     Finalize(finalize::Finalize),
     Migrate(migrate::Migrate),
     Plan(plan::Plan),
@@ -173,6 +175,7 @@ pub fn main() -> ExitCode {
 fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
     match command {
         Command::Apply(command) => command.run(out),
+        Command::Explain(command) => command.run(out),
         Command::Finalize(command) => command.run(out),
         Command::Migrate(command) => command.run(out),
         Command::Plan(command) => command.run(out),

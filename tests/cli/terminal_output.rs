@@ -142,3 +142,19 @@ fn severities_are_colored_unless_no_color_is_set() {
     );
     assert_eq!(disabled, plain);
 }
+
+#[test]
+fn code_is_explained_outside_a_checkout() {
+    let dir = tempfile::tempdir().unwrap();
+    assert_output("explain", &dir, "explain cidr-acl", 0);
+    let codes = |text: &str| -> Vec<String> {
+        let json = stdout(&mut command(&dir, &format!("explain {text} --json")), 0);
+        let rows: Vec<serde_json::Value> = serde_json::from_str(&json).unwrap();
+        rows.iter()
+            .map(|row| row["code"].as_str().unwrap().to_owned())
+            .collect()
+    };
+    assert_eq!(codes("error[fenced-brokers]:"), ["fenced-brokers"]);
+    assert_eq!(codes("cidr-acl@/kafka-acl"), ["cidr-acl"]);
+    command(&dir, "explain error[quorum]").assert().code(2);
+}

@@ -1,8 +1,8 @@
 //! The columns of the table of finding codes, and lookups in it.
 
 use std::cmp::Ordering;
-use std::fmt;
 use std::path::Path;
+use std::{fmt, iter};
 
 use super::{Code, Finding, KEY_SEPARATOR, Severity};
 
@@ -26,6 +26,17 @@ pub enum Class {
     Warning,
     /// [`Severity::Info`]
     Info,
+}
+
+impl Class {
+    /// Returns the severity that a finding of this class has by default.
+    pub fn severity(self) -> Severity {
+        match self {
+            Class::Blocker(_) => Severity::Blocker,
+            Class::Warning => Severity::Warning,
+            Class::Info => Severity::Info,
+        }
+    }
 }
 
 /// The treatment of a finding about the cluster's metadata when a plan is checked.
@@ -71,7 +82,7 @@ pub struct CodeInfo {
     pub impact: &'static str,
     /// The action for the operator; empty if no action is needed.
     pub fix: &'static str,
-    /// Special cases, shown only in `docs/reference/findings.md`; may be empty.
+    /// Special cases, shown only by `explain` and in `docs/reference/findings.md`; may be empty.
     pub note: &'static str,
     /// True if the finding does not apply to an online migration.
     pub is_offline_only: bool,
@@ -120,6 +131,33 @@ impl CodeInfo {
         is_revert: true,
         ..CodeInfo::DEFAULT
     };
+
+    /// Returns the label and the text of each line that explains the code, below its summary.
+    pub fn explanation(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let name = self.name;
+        let severity = match self.class {
+            Class::Blocker(Accept::ByCode) => format!("blocker; override with `--accept {name}`"),
+            Class::Blocker(Accept::PerZnode) => {
+                format!("blocker; skip one znode with `--accept {name}@PATH`")
+            }
+            Class::Blocker(Accept::Never(reason)) => format!("blocker; cannot be accepted, because {reason}"),
+            Class::Warning => "warning".to_owned(),
+            Class::Info => "info".to_owned(),
+        };
+        let scope = if self.is_offline_only {
+            "offline migration only"
+        } else {
+            ""
+        };
+        let columns = [
+            ("scope", scope),
+            ("impact", self.impact),
+            ("fix", self.fix),
+            ("note", self.note),
+        ];
+        let columns = columns.into_iter().filter(|(_, text)| !text.is_empty());
+        iter::once(("severity", severity)).chain(columns.map(|(label, text)| (label, text.to_owned())))
+    }
 }
 
 impl Code {
@@ -139,11 +177,7 @@ impl Code {
         crate::testing::record(self);
         let info = self.info();
         Finding {
-            severity: match info.class {
-                Class::Blocker(_) => Severity::Blocker,
-                Class::Warning => Severity::Warning,
-                Class::Info => Severity::Info,
-            },
+            severity: info.class.severity(),
             path: path.into(),
             code: self,
             problem: problem.into(),

@@ -8,7 +8,7 @@ const INTRODUCTION: &str = "\
 <!-- Generated from crates/diagnostics/src/table/ by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
 
 `preflight`, `migrate`, `prepare-broker` and `verify` report each problem with a code in brackets, such as
-`error[no-cluster-id]`. Search this page for the code.
+`error[no-cluster-id]`. Search this page for the code, or run `kraft-bridge explain CODE`.
 
 | Severity | Printed as | Meaning |
 |---|---|---|
@@ -56,29 +56,13 @@ fn sentence(text: &str) -> String {
 }
 
 fn entry(info: &CodeInfo) -> String {
-    let name = info.name;
-    let severity = match info.class {
-        Class::Blocker(Accept::ByCode) => format!("blocker; override with `--accept {name}`"),
-        Class::Blocker(Accept::PerZnode) => format!("blocker; skip one znode with `--accept {name}@PATH`"),
-        Class::Blocker(Accept::Never(reason)) => format!("blocker; cannot be accepted, because {reason}"),
-        Class::Warning => "warning".to_owned(),
-        Class::Info => "info".to_owned(),
-    };
-    let scope = if info.is_offline_only {
-        "offline migration only"
-    } else {
-        ""
-    };
-    let fields = [
-        ("Severity", severity.as_str()),
-        ("Applies to", scope),
-        ("Impact", info.impact),
-        ("Fix", info.fix),
-        ("Note", info.note),
-    ];
-    let mut text = format!("\n### {name}\n\n{}\n\n", sentence(info.summary));
-    for (label, value) in fields.iter().filter(|(_, value)| !value.is_empty()) {
-        text += &format!("- **{label}:** {}\n", sentence(value));
+    let mut text = format!("\n### {}\n\n{}\n\n", info.name, sentence(info.summary));
+    for (label, value) in info.explanation() {
+        text += &format!(
+            "- **{}** {}\n",
+            sentence(label).replace('.', ":"),
+            sentence(&value)
+        );
     }
     text
 }

@@ -93,7 +93,7 @@ impl fmt::Display for FindingsText<'_> {
             let has_note = info.is_some_and(|info| !info.note.is_empty());
             let is_inconclusive = info.is_some_and(|info| info.is_inconclusive);
             let link = (has_note && group.severity.0 > Severity::Info)
-                .then(|| format!("docs/reference/findings.md#{code}"));
+                .then(|| format!("`kraft-bridge explain {code}`"));
             let mut diagnostic = describe(group, findings, self.is_for_run);
             if self.is_for_run && is_inconclusive && group.severity.0 < Severity::Blocker {
                 diagnostic = diagnostic.title("not checked");

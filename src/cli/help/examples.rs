@@ -3,7 +3,7 @@
 /// The headings of the top-level help, each with its commands in the order of use. Other commands are hidden.
 #[rustfmt::skip]
 pub(super) const GROUPS: [(&str, &[&str]); 3] = [
-    ("Migrate a cluster", &["plan", "preflight", "rehearse", "apply", "status", "verify", "finalize"]),
+    ("Migrate a cluster", &["plan", "preflight", "rehearse", "apply", "status", "verify", "finalize", "explain"]),
     ("Return to ZooKeeper", &["rollback", "revert"]),
     ("Building blocks", &["migrate", "serve", "step", "tool"]),
 ];
@@ -67,6 +67,9 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
         ("Complete a plan that is paused at the confirmation", "plan --apply"),
         ("List the blockers, or get the confirmation token", "kafka://c1:9093,c2:9093"),
         ("Finalize with that token", "kafka://c1:9093,c2:9093 --apply --confirm TOKEN"),
+    ]),
+    ("explain", &[
+        ("Explain one code", "cidr-acl"),
     ]),
     ("rollback", &[
         ("List and rehearse the steps that revert a plan", "plan"),

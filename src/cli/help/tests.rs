@@ -6,7 +6,7 @@ use super::*;
 fn every_command_has_an_example_and_is_listed() {
     let command = plain_command();
     let listed = || command.get_subcommands().filter(|command| !command.is_hide_set());
-    assert_eq!(listed().count(), 13);
+    assert_eq!(listed().count(), 14);
     for leaf in command
         .get_subcommands()
         .filter(|command| !command.has_subcommands())

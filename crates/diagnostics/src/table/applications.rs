@@ -9,13 +9,13 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "upgrade or reconfigure the client, or plan with `--release-version 3.9`. The count never falls, so \
             accept this version once it has stopped rising",
         note: "`--accept request-version-removed@OffsetCommit-v1` accepts one version. This is a warning if brokers \
-            or current clients also send the version to this cluster. See [Check the clients](../guides/clients.md)";
+            or current clients also send the version to this cluster. See docs/guides/clients.md";
     ClientIncompatible = "client-incompatible", Blocker(ByCode),
         summary: "a client is known to fail after the migration, whichever request versions it has sent",
         impact: "the symptom depends on the client",
         fix: "upgrade or reconfigure the client",
         note: "this is a warning if the failure depends on how the client is used. See \
-            [Known client failures](clients.md)";
+            docs/reference/clients.md";
     ClientNotIdentified = "client-not-identified", Info,
         summary: "metrics do not name the clients that send removed request versions",
         impact: "a broker's request log has their client ids, addresses and principals. At DEBUG it has every \

@@ -71,8 +71,8 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
             listener is not secured, omit `--command-config` from the printed command. If the \
             brokers are stopped, replace that option and `--bootstrap-server` with \
             `--authorizer-properties zookeeper.connect=HOST:2181/CHROOT`. The controllers of an online \
-            migration do not wait for this finding. `verify` reports it as a warning, and [lists the \
-            decisions that change](../guides/verify.md#acls-with-a-cidr-range)";
+            migration do not wait for this finding. `verify` reports it as a warning, and lists the \
+            decisions that change";
     InvalidCidrAcl = "invalid-cidr-acl", Warning,
         summary: "the host of an ACL contains a slash, but is not a valid CIDR range",
         impact: "migrated unchanged; the ACL has never matched, and does not in Kafka 4.4 either",
