@@ -16,13 +16,7 @@ mod soak {
 
     #[test]
     #[ignore = "installs Debian, and needs root"]
-    fn readme_commands_pass_as_root() {
-        run("readme_as_root");
-    }
-
-    #[test]
-    #[ignore = "installs Debian, and needs root"]
-    fn readme_commands_pass_without_root() {
-        run("readme_as_user");
+    fn readme_commands_pass_with_and_without_root() {
+        run("readme");
     }
 }
