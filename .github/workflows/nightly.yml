@@ -14,12 +14,23 @@ env:
 
 jobs:
   soak:
+    name: ${{ matrix.shards }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # SHARDS in ./test lists them.
+        shards:
+          - gssapi simulation
+          - soak-{1..4}
+          - soak-{5..8}
+          - soak-{9..12}
+          - soak-{13..16}
+          - soak-{17..20}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install
-      - uses: Swatinem/rust-cache@v2
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
@@ -30,7 +41,8 @@ jobs:
       - run: tests/harness/packages soak --sudo
       # The runner has cgroup v2, so the container tests use its engine and a kind cluster.
       - run: kind create cluster --kubeconfig "$RUNNER_TEMP/kubeconfig"
-      - run: ./test all gssapi simulation soak-{1..20}
+      # The tests of systemd hosts, privileges and the setup need root.
+      - run: sudo --preserve-env env "PATH=$PATH" ./test all ${{ matrix.shards }}
         env:
           KRAFT_BRIDGE_TEST_DOCKER_HOST: unix:///var/run/docker.sock
           KRAFT_BRIDGE_TEST_KUBECONFIG: ${{ runner.temp }}/kubeconfig
