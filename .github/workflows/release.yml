@@ -1,4 +1,5 @@
-# Pushing a tag vX.Y.Z publishes archives with checksums, and a container image. The tag must match Cargo.toml.
+# Pushing a tag vX.Y.Z publishes archives and wheels, with checksums and attestations, and a container image, all for
+# x86-64 and arm64. The tag must match Cargo.toml.
 name: Release
 
 on:
@@ -24,10 +25,14 @@ jobs:
       - run: packaging/dist
       - name: Check that the tag matches the version
         run: ls target/archives/kraft-bridge-"${GITHUB_REF_NAME#v}"-*.tar.gz
+      - name: Install the archive and the wheel in a minimal Debian
+        run: |
+          sudo apt-get update -q && sudo apt-get install -yq debootstrap debian-archive-keyring
+          sudo tests/kafka/setup/minimal_debian.sh release
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
-          path: target/archives/*.tar.gz*
+          path: target/archives
 
   # The Kerberos build links to the system's library, so it is built on the oldest distribution that it supports.
   kerberos-archive:
@@ -48,11 +53,14 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: kerberos-${{ matrix.runner }}
-          path: target/archives/*.tar.gz*
+          path: target/archives/kerberos
 
   image:
     needs: [test, archive, kerberos-archive]
-    runs-on: ubuntu-24.04
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     permissions:
       contents: read
@@ -63,7 +71,7 @@ jobs:
       - uses: actions/checkout@v5
       - name: Build and push the image
         run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-$(uname -m)"
           docker build --build-arg KRAFT_BRIDGE_COMMIT="${GITHUB_SHA::12}" --file packaging/Containerfile --tag "$image" .
           docker run --rm "$image" --version
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
@@ -74,7 +82,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
+      attestations: write
       contents: write
+      id-token: write
+      packages: write
     env:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
@@ -83,4 +94,14 @@ jobs:
         with:
           merge-multiple: true
       - run: sha256sum --check ./*.sha256
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*.tar.gz ./*.sha256
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-path: |
+            *.tar.gz
+            *.whl
+      - name: Combine the images under one tag
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker buildx imagetools create --tag "$image" "$image-x86_64" "$image-aarch64"
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*.tar.gz ./*.whl ./*.sha256
