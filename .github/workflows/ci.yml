@@ -33,6 +33,14 @@ jobs:
       - run: sudo apt-get update -q && sudo apt-get install -yq libkrb5-dev libclang-dev pkg-config
       - run: ${{ matrix.command }}
 
+  workflows:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v2
+      - run: ./test workflows
+
   kafka:
     name: ./test kafka
     if: github.event_name == 'merge_group' || github.ref == 'refs/heads/main' || github.ref_type == 'tag'
