@@ -43,6 +43,7 @@ mod snapshot_source;
 mod support;
 mod support_matrix;
 mod terminal_output;
+mod test_results;
 mod threads;
 mod trust;
 mod verify;
