@@ -51,7 +51,7 @@ impl<'a> Driver<'a> {
         if let Err(error) = describe_quorum(&quorum.uri, &quorum.config()?) {
             bail!(
                 "controller {} on {} has no metadata log, and no leader was found to copy it from ({error}); mount \
-                 its disk, or start the other controllers. If most of them have lost their logs, see docs/guides/serve.md",
+                 its disk, or start the other controllers. If most of them have lost their logs, see docs/guides/troubleshooting.md",
                 node.id,
                 node.host
             );

@@ -34,8 +34,8 @@ const CLIENTS: &str = "Client checks";
 /// Generate the configuration and the steps to migrate a cluster.
 ///
 /// Reads the brokers' files and the running cluster, and changes neither. The plan directory contains secrets,
-/// so only its owner can read it. It is also written if there are blockers: edit its files, then run
-/// `preflight` on it.
+/// so only its owner can read it. It is also written if there are blockers: fix them, then run
+/// `plan --refresh` on it.
 ///
 /// If the files are in migration mode or KRaft mode, the plan adopts the running controllers, and --controller and
 /// --method are optional. Pass the controllers' files too, for the passwords that they do not reveal.
