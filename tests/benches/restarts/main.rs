@@ -1,11 +1,12 @@
-//! Measures a whole online `apply --parallel rack`, relative to the order of Apache Kafka's procedure: three
-//! restarts of each broker, one broker at a time.
+//! Measures a whole `apply` with each method, relative to the order of Apache Kafka's procedure: three restarts of
+//! each broker, one broker at a time.
 //!
 //! Each run migrates a new cluster of six secured brokers in three racks from Kafka 3.9 to the newest release. The
 //! binary under test writes the plan, and is also the controller. A round is a set of brokers that stop together.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::num::NonZeroUsize;
 use std::os::unix::fs::PermissionsExt;
@@ -21,7 +22,17 @@ use kraft_bridge_harness::{HookedCluster, HookedOptions, timed};
 const BROKERS: usize = 6;
 const RACKS: usize = 3;
 
-/// Measure the online migration of six brokers in both orders, alternately
+/// A name, a method, and the options of `plan` and of `apply`.
+type Order = [&'static str; 4];
+/// The first is the baseline.
+const ORDERS: [Order; 4] = [
+    ["baseline", "online", "--upgrade-after-finalize", ""],
+    ["online", "online", "", ""],
+    ["parallel", "online", "", "--parallel rack"],
+    ["offline", "offline", "", ""],
+];
+
+/// Measure the migration of six brokers in each order, alternately
 #[derive(Parser)]
 struct Options {
     /// Binary to measure
@@ -47,30 +58,22 @@ fn existing_file(path: &str) -> std::io::Result<PathBuf> {
 
 fn main() -> anyhow::Result<()> {
     let options = Options::parse();
-    println!("| run | broker restarts | rounds | `apply` |\n|---|---|---|---|");
-    let mut ratios = Vec::new();
-    for run in 1..=options.runs.get() {
-        let parallel = measure(&options, &format!("parallel-{run}"), "", "--parallel rack")?;
-        let baseline = measure(
-            &options,
-            &format!("baseline-{run}"),
-            "--upgrade-after-finalize",
-            "",
-        )?;
-        ratios.push(baseline.div_duration_f64(parallel));
+    println!("| order | broker restarts | rounds | `apply` | speedup |\n|---|---|---|---|---|");
+    for _ in 0..options.runs.get() {
+        let mut baseline = None;
+        for order @ [name, ..] in ORDERS {
+            let (rounds, elapsed) = measure(&options, order)?;
+            let (restarts, rounds) = (rounds.iter().flatten().count(), rounds.len());
+            let speedup = baseline.get_or_insert(elapsed).div_duration_f64(elapsed);
+            println!("| {name} | {restarts} | {rounds} | {elapsed:.0?} | {speedup:.1} |");
+        }
     }
-    ratios.sort_by(f64::total_cmp);
-    println!("\nmedian ratio: {:.2}", ratios[ratios.len() / 2]);
     Ok(())
 }
 
-/// Migrates a new cluster, prints its row, checks the result, and returns the duration of `apply`.
-fn measure(
-    options: &Options,
-    name: &str,
-    plan_options: &str,
-    apply_options: &str,
-) -> anyhow::Result<Duration> {
+/// Migrates a new cluster, checks the result, and returns the rounds and the duration of `apply`.
+fn measure(options: &Options, order: Order) -> anyhow::Result<(Vec<BTreeSet<i32>>, Duration)> {
+    let [name, method, plan_options, apply_options] = order;
     // The directory is kept, because the output of `apply` has the duration of each step.
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("restarts").join(name);
     if dir.exists() {
@@ -83,19 +86,16 @@ fn measure(
     let cluster = HookedCluster::start(&dir, &options.binary, shape)?;
     write_slow_hook(&dir.join("slow-hook"), options.delay)?;
     let controllers: Vec<i32> = (3000..).take(options.controllers.get()).collect();
-    let plan = cluster.plan_arguments("online", &controllers)?;
+    let plan = cluster.plan_arguments(method, &controllers)?;
     kraft_bridge(&cluster, &format!("{plan} {plan_options}"))?;
 
     let apply = format!("apply plan --hook ./slow-hook --timeout 5m --yes {apply_options}");
     let (result, elapsed) = timed(|| kraft_bridge(&cluster, &apply));
     result?;
 
-    let rounds = cluster.hook.rounds(&cluster.broker_ids())?;
-    let restarts = rounds.iter().flatten().count();
-    println!("| {name} | {restarts} | {} | {elapsed:.0?} |", rounds.len());
     cluster.clients.check_upgraded()?;
     cluster.clients.check_unchanged()?;
-    Ok(elapsed)
+    Ok((cluster.hook.rounds(&cluster.broker_ids())?, elapsed))
 }
 
 fn write_slow_hook(path: &Path, delay: u32) -> anyhow::Result<()> {
