@@ -21,7 +21,7 @@ share() {
 in_root() {
   local proxies
   mapfile -t proxies < <(env | grep -iE '^(https?|no)_proxy=')
-  chroot --userspec "$user:$user" "$root" env -i -C /work "${proxies[@]}" HOME="$home" \
+  chroot --userspec "$user:$user" "$root" env -i -C /project "${proxies[@]}" HOME="$home" \
     PATH="/rust/bin:$home/.local/bin:/usr/local/bin:/usr/sbin:/usr/bin" DEBIAN_FRONTEND=noninteractive "$@"
 }
 
@@ -38,7 +38,7 @@ create_base() {
   for file in .cargo/config.toml .m2/settings.xml; do
     [ ! -f ~/$file ] || { install -D ~/$file "$1/root/$file" && install -D ~/$file "$1/etc/skel/$file"; }
   done
-  mkdir "$1/work"
+  mkdir "$1/project"
 }
 
 # Runs in the root. Of all crates, only libgssapi needs more than a C compiler.
@@ -74,7 +74,7 @@ create_root() {
 create_build_root() {
   create_root gcc libc6-dev "$@"
   share "$(rustc --print sysroot)" /rust
-  git ls-files -z | xargs -0 cp -d --preserve=timestamps --parents -t "$root/work"
+  git ls-files -z | xargs -0 cp -d --preserve=timestamps --parents -t "$root/project"
 }
 
 setup_with() {
@@ -101,13 +101,13 @@ run_readme() {
 readme() {
   create_build_root curl git openjdk-17-jdk-headless
   in_root useradd --create-home developer
-  in_root chown -R developer /work
+  in_root chown -R developer /project
   user=developer home=/home/developer run_readme
 
   # Root installs the packages and the servers itself, and reuses only the build.
   local built=$root
   create_build_root
-  mv "$built/work/target" "$root/work"
+  mv "$built/project/target" "$root/project"
   mv "$built/home/developer" "$root/home"
   run_readme CARGO_HOME=/home/developer/.cargo
 }
@@ -126,7 +126,7 @@ use_installation() {
 
 # Runs the README's commands that start with the pattern $1, and uses the installation, whose documents are in $2.
 install_with() {
-  cp target/archives/kraft[-_]bridge-* "$root/work"
+  cp target/archives/kraft[-_]bridge-* "$root/project"
   in_root bash -ec "sha256sum --check *.sha256; $(grep -E "^($1) " README.md)"
   in_root bash -euxo pipefail -c "$(declare -f use_installation); use_installation $2"
   tar -xzOf target/archives/*.tar.gz --wildcards '*/kraft-bridge' | in_root sh -c 'cmp - "$(command -v kraft-bridge)"'
