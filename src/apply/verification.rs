@@ -6,7 +6,9 @@ use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
 use kraft_bridge_migration::translate::ids;
+use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::Source;
+use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan};
 
 use super::operations::verify_inputs;
@@ -100,8 +102,28 @@ pub(super) fn require_cluster(plan: &Plan, source: &Source) -> anyhow::Result<()
     Ok(())
 }
 
+/// Returns what the plan adds to the error of a comparison that could not be made.
+pub(crate) fn failure_context(plan: &Plan) -> Option<String> {
+    if has_lost_capture(plan) {
+        return Some(
+            "nothing was checked: the capture is missing, and the comparison with ZooKeeper failed"
+                .to_owned(),
+        );
+    }
+    // An invalid journal has already ended the command.
+    let at = position(&plan.manifest, &journal::read(plan).ok()?).ok()?;
+    let page = record::page(plan);
+    (plan.manifest.method == Method::Online && at.is_past_rollback && page.exists()).then(|| {
+        format!(
+            "the migration is finalized, so Kafka no longer needs ZooKeeper, and {} has the results of its checks. \
+             They could not be repeated",
+            page.display()
+        )
+    })
+}
+
 /// Returns true if an offline migration is compared with ZooKeeper instead of its capture.
-pub(crate) fn has_lost_capture(plan: &Plan) -> bool {
+fn has_lost_capture(plan: &Plan) -> bool {
     plan.manifest.method == Method::Offline && !plan.capture().exists()
 }
 

@@ -17,7 +17,7 @@ use super::Outcome;
 use super::plan_args::open_plan;
 use super::source::SourceArgs;
 use crate::apply::readiness::inputs_of_verify;
-use crate::apply::verification::{OUTDATED, has_lost_capture, is_outdated};
+use crate::apply::verification::{OUTDATED, failure_context, is_outdated};
 use crate::report::ReportWriter;
 use crate::workflows::Watch;
 use crate::{DataCheckOptions, PlanInputs, VerifyOptions};
@@ -117,13 +117,12 @@ impl Verify {
             let last = watch.run(&source, &options, &writer, out)?;
             return outcome(last.verdict, &last.not_compared);
         }
-        let mut report = crate::verify(&source, &options);
-        if plan.as_deref().is_some_and(has_lost_capture) {
-            report = report.context(
-                "nothing was checked: the capture is missing, and the comparison with ZooKeeper failed",
-            );
-        }
-        let report = report?;
+        let report = crate::verify(&source, &options).map_err(|error| {
+            match plan.as_deref().and_then(failure_context) {
+                Some(context) => error.context(context),
+                None => error,
+            }
+        })?;
         writer.write(&report, out)?;
         ensure!(plan.is_none_or(|plan| !is_outdated(&plan, &report)), OUTDATED);
         outcome(report.verdict, &report.not_compared)

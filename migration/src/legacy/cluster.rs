@@ -72,6 +72,11 @@ pub struct LegacyCluster {
 }
 
 impl LegacyCluster {
+    /// Returns true if no cluster has run here, or if its znodes were deleted. Clusters had no id before Kafka 0.10.1.
+    pub fn is_absent(&self) -> bool {
+        self.cluster_id.is_none() && self.controller_epoch.is_none() && self.topics.is_empty()
+    }
+
     /// Iterates over the topics that have replicas and are not pending deletion, in name order.
     pub fn live_topics(&self) -> impl Iterator<Item = (&str, &Topic)> {
         self.topics

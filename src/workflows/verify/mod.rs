@@ -5,7 +5,7 @@ mod watch;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_migration::diff::Kind;
@@ -93,7 +93,7 @@ impl VerifyOptions {
     ///
     /// # Errors
     ///
-    /// Fails if either cannot be fully read.
+    /// Fails if either cannot be fully read, or if ZooKeeper contains no cluster.
     pub(crate) fn open(&self, source: &Source) -> anyhow::Result<Verification<KraftMetadata>> {
         let (zookeeper, kraft) = if self.target.starts_with(kraft_bridge_admin::SCHEME) {
             // The quorum checks ZooKeeper's cluster id in every request.
@@ -111,7 +111,7 @@ impl VerifyOptions {
     fn zookeeper(&self, source: &Source) -> anyhow::Result<ZkMetadata> {
         let (location, legacy_broker) = source.locate()?;
         let decoder = decoder(legacy_broker.as_ref());
-        Ok(match location {
+        let zookeeper = match location {
             SourceLocation::Files(mut capture) => {
                 let loaded = ZkMetadata::from_files(decoder, wall(), |sink| {
                     Progress::new(sink).read_all(capture.as_mut())
@@ -128,7 +128,14 @@ impl VerifyOptions {
                     Progress::new(sink).read_all(live)
                 })?
             }
-        })
+        };
+        // Otherwise, everything in KRaft would be reported as a difference to remove.
+        ensure!(
+            !zookeeper.observed().cluster.is_absent(),
+            "nothing was compared: ZooKeeper contains no Kafka cluster; check the source and its chroot, unless \
+             `step cleanup` has deleted the znodes"
+        );
+        Ok(zookeeper)
     }
 
     fn compares(&self, kind: Kind) -> bool {

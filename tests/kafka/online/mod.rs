@@ -267,6 +267,13 @@ fn assert_cleanup_deletes_znodes(cluster: &DualWrite) {
     assert_eq!((status, &done["deleted"]), (0, &true.into()), "{done:#}");
     assert_eq!(znodes.children("/").unwrap(), ["config"]);
     assert_eq!(znodes.children("/config").unwrap(), ["mine"]);
+
+    let output = verify(cluster, &ensemble(cluster), &quorum(cluster))
+        .output()
+        .unwrap();
+    let text = format!("{output:?}");
+    assert_eq!(output.status.code(), Some(2), "{text}");
+    assert!(text.contains("contains no Kafka cluster"), "{text}");
 }
 
 /// Asserts that `finalize` with an invalid confirmation token fails with this blocker code.
