@@ -149,14 +149,14 @@ impl Metadata {
 pub(super) fn migration_state(response: &OnlineMigrationResponse) -> MigrationState {
     let blockers = |status: &MigrationStatus| {
         let blockers = status.assessment.blockers.iter();
-        // This blocker only restates that the phase is `shadow`.
-        let blockers = blockers.filter(|blocker| blocker.code != BlockerCode::CopyPending);
         let describe = |blocker: &Blocker| match blocker.code {
-            // The rolling restarts resolve these, so the manual procedure would mislead.
-            BlockerCode::KraftModeBrokers | BlockerCode::ZookeeperModeBrokers => blocker.message.clone(),
-            _ => blocker.to_string(),
+            // The first only restates that the phase is `shadow`. A rollback begins by restarting those brokers.
+            BlockerCode::CopyPending | BlockerCode::KraftModeBrokers => None,
+            // The rolling restart resolves this, so the manual procedure would mislead.
+            BlockerCode::ZookeeperModeBrokers => Some(blocker.message.clone()),
+            _ => Some(blocker.to_string()),
         };
-        blockers.map(describe).collect()
+        blockers.filter_map(describe).collect()
     };
     let status = MigrationStatus::for_finalize(response.clone());
     let is_unchecked =
@@ -273,6 +273,24 @@ mod tests {
             );
             assert_eq!(health.partitions, None);
         }
+    }
+
+    #[test]
+    fn brokers_in_kraft_mode_are_not_shown_as_blockers_of_a_rollback() {
+        let blockers = |kraft_brokers| {
+            let response = OnlineMigrationResponse {
+                phase: MigrationPhase::Migration,
+                migration_enabled: true,
+                kraft_brokers,
+                ..Default::default()
+            };
+            let all = MigrationStatus::for_rollback(response.clone())
+                .assessment
+                .blockers;
+            (all.len(), migration_state(&response).rollback_blockers)
+        };
+        let (count, shown) = blockers(Vec::new());
+        assert_eq!(blockers(vec![BROKER]), (count + 1, shown));
     }
 
     #[test]

@@ -194,7 +194,7 @@ pub struct MigrationState {
     pub parity_problem: Option<String>,
     /// The blockers of the next phase: the takeover in the shadow phase, and `finalize` during dual write.
     pub blockers: Vec<String>,
-    /// The blockers of `rollback`.
+    /// The blockers of `rollback` that remain after the brokers have left KRaft mode.
     pub rollback_blockers: Vec<String>,
     /// True if `parity_problem` only shows whether the active controller writes to ZooKeeper.
     #[serde(skip)]
