@@ -5,7 +5,8 @@ use std::fmt;
 
 use anyhow::ensure;
 use clap::Args;
-use kraft_bridge_diagnostics::{BlockerCode, Code, CodeInfo};
+use kraft_bridge_diagnostics::{BlockerCode, Class, Code, CodeInfo};
+use kraft_bridge_migration::diff::Rule;
 use kraft_bridge_terminal::{Diagnostic, Output};
 use serde::{Serialize, Serializer};
 
@@ -26,22 +27,32 @@ impl Explain {
 }
 
 /// Returns the rows of a code, which may be written as in a finding or in `--accept`.
-fn find(text: &str) -> anyhow::Result<Vec<&'static CodeInfo>> {
+fn find(text: &str) -> anyhow::Result<Vec<CodeInfo>> {
     let code = text.split(['[', ']']).nth(1).unwrap_or(text);
     let code = code.split_once('@').map_or(code, |(code, _)| code);
     let findings = Code::ALL.iter().map(|code| code.info());
     let rows = findings.chain(BlockerCode::ALL.iter().map(|code| code.info()));
+    let rules = Rule::ALL.iter().map(|rule| CodeInfo {
+        name: rule.name(),
+        class: Class::Info,
+        summary: "a rule with which `verify` explains a difference",
+        note: rule.text(),
+        ..CodeInfo::DEFAULT
+    });
     // No partial match: `rehearse` prints `error[quorum]`, and the fix of `other-quorum` deletes znodes.
-    let found: Vec<_> = rows.filter(|row| row.name == code).collect();
+    let found: Vec<_> = rows
+        .copied()
+        .chain(rules)
+        .filter(|row| row.name == code)
+        .collect();
     ensure!(
         !found.is_empty(),
-        "{code:?} is not the code of a finding. The checks of `rehearse` are in docs/guides/rehearse.md, and the \
-         rules of `verify` in docs/reference/parity-report.md"
+        "{code:?} is not the code of a finding. The checks of `rehearse` are in docs/guides/rehearse.md"
     );
     Ok(found)
 }
 
-struct Explanations(Vec<&'static CodeInfo>);
+struct Explanations(Vec<CodeInfo>);
 
 impl fmt::Display for Explanations {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -156,5 +156,6 @@ fn code_is_explained_outside_a_checkout() {
     };
     assert_eq!(codes("error[fenced-brokers]:"), ["fenced-brokers"]);
     assert_eq!(codes("cidr-acl@/kafka-acl"), ["cidr-acl"]);
+    assert_eq!(codes("info[kraft-only]"), ["kraft-only"]);
     command(&dir, "explain error[quorum]").assert().code(2);
 }

@@ -68,7 +68,7 @@ pub enum FileCheck {
 }
 
 /// One row of the table. Texts start in lower case and have no final period; commands are in backticks.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct CodeInfo {
     /// Heading in `docs/reference/findings.md`.
     pub section: &'static str,
@@ -107,7 +107,7 @@ pub struct CodeInfo {
 
 impl CodeInfo {
     /// The values of the optional columns.
-    pub(super) const DEFAULT: CodeInfo = CodeInfo {
+    pub const DEFAULT: CodeInfo = CodeInfo {
         section: "",
         name: "",
         class: Class::Info,
