@@ -210,7 +210,11 @@ impl<'a> Summary<'a> {
             .deliverables
             .is_none()
             .then(|| self.management("each node's server file"));
-        diagnostic.line("note", zookeeper).lines("next", management).line(
+        let monitoring = (!plan.manifest.keeps_controllers).then_some(
+            "scrape the controllers with the JMX exporter. Until then, the rules in the plan's alerts.yml report \
+             them as down",
+        );
+        diagnostic.line("note", zookeeper).lines("next", management).lines("next", monitoring).line(
             "next",
             "keep the plan for as long as you may need `kraft-bridge revert`, then delete it: it contains secrets",
         )
