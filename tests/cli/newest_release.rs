@@ -45,6 +45,18 @@ fn migration_guide_targets_the_newest_release() {
     }
 }
 
+#[test]
+fn upgrade_of_a_static_quorum_targets_the_newest_release() {
+    let option = format!(
+        "--feature metadata.version={}`",
+        Release::NEWEST.metadata_version().0
+    );
+    assert!(
+        include_str!("../../docs/guides/after-migration.md").contains(&option),
+        "{option}"
+    );
+}
+
 /// An example may also choose a release that still has ZooKeeper mode.
 #[test]
 fn documented_commands_target_the_newest_release() {
