@@ -228,8 +228,8 @@ fn for_equal(report: &ParityReport) -> &'static str {
         _ if !report.excluded.is_empty() => "Verify without --only before the next step of the migration.",
         (Relation::Shadow, ..) => {
             "The copy equals ZooKeeper now, but verify does not check that the controllers keep it in sync. \
-             `kraft-bridge preflight --target` must exit with 0 before any broker is restarted in migration \
-             mode. Start no broker in KRaft mode."
+             `apply` does. In a manual migration, `kraft-bridge preflight --target` must exit with 0 before any \
+             broker is restarted in migration mode. Start no broker in KRaft mode."
         }
         (Relation::DualWrite, ..) => {
             "The migration may be finalized once every broker runs in KRaft mode; verify again right before."

@@ -175,7 +175,8 @@ fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
 fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
     let cluster_id = shell_quoted(&ids::cluster_id(cluster).unwrap_or_default());
     let mut next_steps = vec![
-        "optionally, save a copy for reference with `kraft-bridge step capture`".to_owned(),
+        "optionally, save a copy with `kraft-bridge step capture --from zk://HOST:PORT/CHROOT --output FILE`"
+            .to_owned(),
         format!("delete the znodes with `--apply --confirm {cluster_id}`"),
     ];
     if has_unmigrated {

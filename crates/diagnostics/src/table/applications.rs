@@ -42,10 +42,9 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "after the migration, one that reads Kafka's znodes finds no brokers and outdated topics, and its \
             writes have no effect",
         fix: "identify each application. Switch it to the Kafka protocol if it uses this cluster's znodes, and \
-            otherwise keep the ensemble running for it",
+            otherwise keep the ensemble running for it. A running `kraft-bridge status` or `verify` also counts",
         note: "this blocks only `cleanup`, and is a warning elsewhere. ZooKeeper does not know a session's chroot, so \
-            all clients of a shared ensemble are listed, by host. So are the sessions of a broker's plugins and of \
-            another kraft-bridge command, such as `verify --watch`",
+            all clients of a shared ensemble are listed, by host. So are the sessions of a broker's plugins",
         is_for_one_run: true;
     ZookeeperSessionsNotChecked = "zookeeper-sessions-not-checked", Warning,
         summary: "not all ZooKeeper sessions could be listed",

@@ -96,7 +96,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "start the node if it is down, grant the plan's client DescribeConfigs on the cluster, and run the \
             node tasks as root or as Kafka's user. Otherwise, compare this file with the node's by hand, and \
             accept this blocker",
-        note: "it is a warning for keys that concern neither retention nor security, and in `plan`, which does \
+        note: "it is no blocker for keys that concern neither retention nor security, or in `plan`, which does \
             not run on the nodes' hosts",
         is_inconclusive: true,
         is_for_one_run: true;

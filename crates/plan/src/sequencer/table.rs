@@ -136,8 +136,8 @@ steps! {
 
     /// Run `preflight PLAN`, and take the live capture that [`Task::Check`] needs.
     Preflight = "preflight" => check("Check the plan against the cluster")
-        .details("Any blocker ends the run, and nothing has changed. Clients are checked only if the plan has \
-            `--broker-metrics`."),
+        .details("Any blocker ends the run, and nothing has changed. Clients are checked only on brokers \
+            whose metrics `plan` has found, or was given with `--broker-metrics`."),
     /// Offline: capture ZooKeeper after all brokers have stopped, replacing any earlier capture.
     Capture = "capture" => change("Capture the metadata in ZooKeeper")
         .details("The capture, `state/cluster.capture`, contains all credentials."),
