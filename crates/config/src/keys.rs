@@ -22,6 +22,7 @@ keys! {
     DELEGATION_TOKEN_MASTER_KEY = "delegation.token.master.key";
     DELEGATION_TOKEN_SECRET_KEY = "delegation.token.secret.key";
     HOST_NAME = "host.name";
+    INITIAL_BROKER_REGISTRATION_TIMEOUT_MS = "initial.broker.registration.timeout.ms";
     INTER_BROKER_LISTENER_NAME = "inter.broker.listener.name";
     INTER_BROKER_PROTOCOL_VERSION = "inter.broker.protocol.version";
     KRAFT_BRIDGE_METRICS_ADDRESS = "kraft.bridge.metrics.address";

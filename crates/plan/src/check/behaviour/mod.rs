@@ -5,7 +5,8 @@ mod tests;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    BROKER_SESSION_TIMEOUT_MS, MIN_INSYNC_REPLICAS, PRODUCER_ID_EXPIRATION_MS, TRANSACTIONAL_ID_EXPIRATION_MS,
+    BROKER_SESSION_TIMEOUT_MS, INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, MIN_INSYNC_REPLICAS,
+    PRODUCER_ID_EXPIRATION_MS, TRANSACTIONAL_ID_EXPIRATION_MS,
 };
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::text::short_list;
@@ -20,9 +21,14 @@ use crate::controller_keys::{ZOOKEEPER_SESSION_TIMEOUT, default_zookeeper_sessio
 pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
     let files = files.iter().filter(|file| file.stage == Stage::Final);
     let brokers = files.clone().filter(|file| file.is_broker).collect_vec();
-    let mut controllers = files.filter(|file| file.is_controller);
+    let controllers = files.filter(|file| file.is_controller);
     let findings = [
-        controllers.find_map(|file| shorter_session(file, context)),
+        controllers
+            .clone()
+            .find_map(|file| shorter_session(file, context)),
+        controllers
+            .cartesian_product(&brokers)
+            .find_map(|(controller, broker)| registration_times_out(controller, broker, context)),
         brokers
             .iter()
             .find_map(|file| earlier_producer_expiration(file, context)),
@@ -58,6 +64,27 @@ fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Findi
                     "to tolerate the same pauses, set {BROKER_SESSION_TIMEOUT_MS}={was} in each controller's files"
                 ),
             )
+    })
+}
+
+/// Since Kafka 4.0, a controller rejects a restarted broker until its old session expires, even after a controlled
+/// shutdown. See `findings/clean-restart-rejected.sh`.
+fn registration_times_out(
+    controller: &File<'_>,
+    broker: &File<'_>,
+    context: &Context<'_>,
+) -> Option<Finding> {
+    let key = INITIAL_BROKER_REGISTRATION_TIMEOUT_MS;
+    let session = effective(controller, BROKER_SESSION_TIMEOUT_MS, context)?;
+    let timeout = effective(broker, key, context)?;
+    let is_affected = controller.release.is_at_least_4() && !controller.is_kraft_bridge;
+    let problem =
+        format!("{key}={timeout} is not longer than the controllers' {BROKER_SESSION_TIMEOUT_MS}={session}");
+    (is_affected && timeout <= session).then(|| {
+        broker.at(Code::BehaviourChanged, key, problem).with_advice(
+            "a restarted broker can exit, because Kafka 4 rejects its registration until its old session expires",
+            format!("set {key}={} in each broker's new files", 2 * session),
+        )
     })
 }
 

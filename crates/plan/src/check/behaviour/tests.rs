@@ -53,6 +53,20 @@ fn shorter_session_is_reported() {
 }
 
 #[test]
+fn session_that_outlasts_the_registration_is_reported() {
+    let key = INITIAL_BROKER_REGISTRATION_TIMEOUT_MS;
+    for (session, more, count) in [
+        (40_000, String::new(), 0),
+        (60_000, String::new(), 1),
+        (60_000, format!("{key}=120000"), 0),
+        (18_000, format!("{key}=10000"), 1),
+    ] {
+        let lines = format!("{BROKER_SESSION_TIMEOUT_MS}={session}\n{more}");
+        assert_eq!(problems(key, (3, 9), &lines, &[]).len(), count, "{lines}");
+    }
+}
+
+#[test]
 fn earlier_producer_expiration_is_reported() {
     for (source, lines, count) in [
         ((0, 10), "", 0),

@@ -2,9 +2,10 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    AUTHORIZER_CLASS_NAME, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION,
-    KRAFT_BRIDGE_METRICS_ADDRESS, PRINCIPAL_BUILDER_CLASS, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG,
-    SASL_MECHANISM_CONTROLLER_PROTOCOL, SASL_MECHANISM_INTER_BROKER_PROTOCOL, SSL_CLIENT_AUTH, SUPER_USERS,
+    AUTHORIZER_CLASS_NAME, BROKER_SESSION_TIMEOUT_MS, CONTROLLER_QUORUM_VOTERS,
+    INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS,
+    PRINCIPAL_BUILDER_CLASS, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SASL_MECHANISM_CONTROLLER_PROTOCOL,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL, SSL_CLIENT_AUTH, SUPER_USERS,
 };
 use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::version::release_line;
@@ -34,7 +35,7 @@ const OLD_ADDRESSES: [&str; 4] = ["advertised.host.name", "advertised.port", "ho
 /// Keys that only matter while a node connects to KRaft controllers.
 #[rustfmt::skip]
 pub(super) const KRAFT_ONLY: [&str; 8] = [
-    "broker.heartbeat.interval.ms", "broker.session.timeout.ms", "initial.broker.registration.timeout.ms",
+    "broker.heartbeat.interval.ms", BROKER_SESSION_TIMEOUT_MS, INITIAL_BROKER_REGISTRATION_TIMEOUT_MS,
     "controller.listener.names", "controller.quorum.", SASL_MECHANISM_CONTROLLER_PROTOCOL, "metadata.",
     "early.start.listeners",
 ];
