@@ -44,6 +44,19 @@ fn report_names_the_commit_of_imported_and_repeated_results() {
 }
 
 #[test]
+fn committed_results_are_resumed_in_a_clone() {
+    run(r#"
+        record PASS a
+        results export >tests/results.txt
+        git add .; commit report
+        git clone -q . target/clone; cd target/clone
+        results import <tests/results.txt
+        printf 'binary %s\n' a b | results expect fast
+        [ "$(results pending fast)" = b ]
+    "#);
+}
+
+#[test]
 fn import_does_not_hide_a_later_failure() {
     run(r#"
         record FAIL a
