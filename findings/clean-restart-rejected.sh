@@ -2,11 +2,12 @@
 # Apache Kafka 4.4.0: after a controlled shutdown, the controller rejects the restarted broker until its old session expires.
 #
 # The response is DUPLICATE_BROKER_REGISTRATION, although the old process has exited. broker.session.timeout.ms is
-# therefore the minimum duration of a restart. Control: Kafka 3.9.2 accepts the first registration.
+# therefore the minimum duration of a restart, and the broker exits with an error if its
+# initial.broker.registration.timeout.ms is shorter. Control: Kafka 3.9.2 accepts the first registration.
 #
 # Output seen, with a session timeout of 40 seconds:
-#   3.9.2: accepted at once
-#   4.4.0: rejected until the session expired
+#   3.9.2: accepted at once; starts with a registration timeout of 10 seconds
+#   4.4.0: rejected until the session expired; exits with a registration timeout of 10 seconds
 #
 # Exits 0 while Kafka behaves as described. Needs JDK 17 or later, Maven and Python 3.
 set -euo pipefail
@@ -52,12 +53,17 @@ format() { # role, id, listener
 }
 
 declare -A pids
-start() {
+# Returns 1 if the node exits instead.
+start() { # role, arguments of kafka.Kafka
   rm -f "$1.log"
-  "${jvm[@]}" kafka.Kafka "$1.properties" >"$1.log" 2>&1 &
+  "${jvm[@]}" kafka.Kafka "$1.properties" "${@:2}" >"$1.log" 2>&1 &
   pids[$1]=$!
-  timeout 120 sh -c "until grep -qs 'Kafka Server started' $1.log; do sleep 0.5; done" ||
-    fail "the $1 did not start: $(tail "$1.log")"
+  for _ in {1..240}; do
+    ! grep -qs 'Kafka Server started' "$1.log" || return 0
+    kill -0 "${pids[$1]}" 2>/dev/null || return 1
+    sleep 0.5
+  done
+  fail "the $1 did not start: $(tail "$1.log")"
 }
 
 stop() {
@@ -82,11 +88,18 @@ expect() { # version, result
     result='rejected'
     [ $SECONDS -lt $SESSION_SECONDS ] || result+=' until the session expired'
   fi
-  echo "$1: $result"
-  [ "$result" = "$2" ] || fail "expected: $2"
   stop broker
+  if start broker --override initial.broker.registration.timeout.ms=10000; then
+    result+='; starts'
+    stop broker
+  else
+    grep -q 'unable to register' broker.log || fail "the broker exited for another reason: $(tail broker.log)"
+    result+='; exits'
+  fi
+  echo "$1: $result with a registration timeout of 10 seconds"
+  [ "$result" = "$2" ] || fail "expected: $2"
   stop controller
 }
 
-expect 3.9.2 'accepted at once'
-expect 4.4.0 'rejected until the session expired'
+expect 3.9.2 'accepted at once; starts'
+expect 4.4.0 'rejected until the session expired; exits'
