@@ -42,6 +42,8 @@ create_cgroups() {
 start_host() {
   [[ $EUID = 0 && -d /sys/fs/cgroup/memory ]] ||
     fail "a disposable host needs root and cgroup v1: set KRAFT_BRIDGE_TEST_DOCKER_HOST instead, as $here/host describes"
+  [[ ! $HOST_DIR =~ ^/(etc|opt|run|usr|var)(/|$) ]] ||
+    fail "the host mounts over /${BASH_REMATCH[1]}, which contains $HOST_DIR: move HOST_DIR, or Cargo's target directory"
   need ip iproute2
   need pgrep procps
   local packages compose name
