@@ -110,9 +110,8 @@ fn online(cluster: &HookedCluster) -> anyhow::Result<()> {
     result?;
     load.ensure_running()?;
     let (ratio, share) = (apply.div_duration_f64(plain), cluster.largest_leader_share()?);
-    println!(
-        "apply: {apply:.0?}; plain restarts: {plain:.0?}; ratio {ratio:.2}; largest share of leaders: {share}%"
-    );
+    println!("apply: {apply:.0?}; plain restarts: {plain:.0?}; ratio {ratio:.2}");
+    println!("the broker with the most leaders has {share}% of an equal share");
     Ok(())
 }
 
