@@ -50,7 +50,7 @@ pub(super) fn migrate_and_check(version: &'static str) {
 
     // One consumer cannot read both `a.b` and `a_b`, because the names of its metrics would collide.
     let first = cluster.witness(&["await 2 120 isr", "contents a_b b marked orders"]);
-    assert_eq!(first + &cluster.witness(&["contents a.b"]), contents);
+    assert_eq!(first + &cluster.witness(&["contents a[.]b"]), contents);
     assert_verifies(&cluster, is_0_8);
     let configs = cluster.tool(Tool::Configs, "--describe --entity-type topics");
     for config in CONFIGS.iter().chain(&["cleanup.policy=compact"]) {
@@ -72,7 +72,7 @@ pub(super) fn migrate_and_check(version: &'static str) {
         "produce marked 5 100 5",
         "transactions orders 10",
         "await 2 120 isr",
-        "contents a.b",
+        "contents a[.]b",
     ]);
     assert_eq!(
         (records(&after, "marked"), records(&after, "orders")),
