@@ -27,10 +27,14 @@ NF == 1 {
   # The suffix marks uncommitted changes.
   commit = $2 == "skipped" ? "" : substr($4, 1, 8) substr($4, 41)
   commits["`" test "`"] = commit
-  suite = "`" suite "` | " commit
-  if (!(suite in seconds)) suites[++rows] = suite
-  seconds[suite] += $3
-  count[suite, $2]++
+  row = "`" suite "` | " commit
+  if (!(suite in row_count)) suites[++suite_count] = suite
+  if (!(row in seconds)) {
+    position = ++row_count[suite]
+    rows[suite, position] = row
+  }
+  seconds[row] += $3
+  count[row, $2]++
   state["`" test "`"] = $2
   if ($2 != "passed" || $5) items[$2] = items[$2] "- `" test "`\n"
 }
@@ -39,10 +43,12 @@ END {
   print "A suite has one row for each commit on which some of its tests last ran."
   print "A duration is the sum for the suite's tests, which can overlap. `./test simulation` includes the mutants.\n"
   print "| suite | commit | passed | failed | not run | minutes |\n|---|---|--:|--:|--:|--:|"
-  for (i = 1; i <= rows; i++) {
-    suite = suites[i]
-    printf "| %s | %d | %d | %d | %.1f |\n", suite, count[suite, "passed"], count[suite, "failed"],
-      count[suite, "skipped"], seconds[suite] / 60
+  for (i = 1; i <= suite_count; i++) {
+    for (j = 1; j <= row_count[suites[i]]; j++) {
+      row = rows[suites[i], j]
+      printf "| %s | %d | %d | %d | %.1f |\n", row, count[row, "passed"], count[row, "failed"],
+        count[row, "skipped"], seconds[row] / 60
+    }
   }
   section("Failed", items["failed"])
   section("Passed after a failed run", items["passed"])
