@@ -55,7 +55,8 @@ impl Driver<'_> {
         record::discard_data(plan)?;
         files::recreate(&directory)?;
         files::write_json(&directory.join(RUNNING), running)?;
-        self.record_offsets(&directory.join(OFFSETS))
+        self.record_offsets(&directory.join(OFFSETS))?;
+        self.record_purges()
     }
 
     /// Records the offsets, and sends the requests of the final check while the cluster is still unchanged.
@@ -87,7 +88,7 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Stores the topics that have been purged since the recording.
+    /// Stores the topics that have been purged before or since the recording.
     ///
     /// # Errors
     ///
@@ -257,9 +258,8 @@ pub(super) fn options(
     offsets: Option<PathBuf>,
     directory: &Path,
 ) -> anyhow::Result<DataCheckOptions> {
-    let mut options = DataCheckOptions::for_plan(plan);
+    let mut options = common_options(plan)?;
     options.plan.listings = read_listings(directory)?;
-    options.plan.purged = files::read_json(&files::data(plan).join(PURGED))?.unwrap_or_default();
     match offsets {
         Some(offsets) => options.offsets.push(offsets),
         None => options.plan.online = files::read_json(&directory.join(OFFSETS))?,
@@ -269,7 +269,13 @@ pub(super) fn options(
 
 /// Returns a checker for the plan's brokers that has read no recording.
 pub(super) fn checker(plan: &Plan) -> anyhow::Result<DataChecker> {
-    DataCheckOptions::for_plan(plan).prepare()
+    common_options(plan)?.prepare()
+}
+
+fn common_options(plan: &Plan) -> anyhow::Result<DataCheckOptions> {
+    let mut options = DataCheckOptions::for_plan(plan);
+    options.plan.purged = files::read_json(&files::data(plan).join(PURGED))?.unwrap_or_default();
+    Ok(options)
 }
 
 /// Writes the offsets files of stopped brokers to `offsets`, and adds their segments to the recording in `directory`.

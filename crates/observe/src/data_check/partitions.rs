@@ -135,8 +135,11 @@ impl PartitionCheck<'_> {
             return Vec::new();
         };
         let earlier = (expected.highest_start, Retention::default());
+        let is_purged_to = |start| self.baseline.is_purged_to(key, start, live);
         let check = |&broker: &NodeId| {
-            let start = live.lost_start(broker, key, earlier, now).transpose();
+            let start = live
+                .lost_start(broker, key, earlier, is_purged_to, now)
+                .transpose();
             let loss = start.or(live
                 .lost_end(broker, key, expected.committed_end_offset)
                 .transpose())?;
@@ -258,9 +261,7 @@ impl PartitionCheck<'_> {
     fn trimmed(&self, end: Offset) -> Fetched<Observation> {
         Ok(if is_repartition_topic(&self.key.0) {
             Rule::Trimmed.with("the oldest records were deleted, as Kafka Streams does in repartition topics")
-        } else if self.baseline.purged.contains(&self.key.0)
-            && !self.baseline.is_segment_start(self.key, end, self.live)
-        {
+        } else if self.baseline.is_purged_to(self.key, end, self.live) {
             Rule::Trimmed.with("the oldest records were deleted, as they were in earlier purges")
         } else if self.may_expire(get(&self.live.retention, &self.key.0)?) {
             Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that")

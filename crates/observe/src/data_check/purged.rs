@@ -1,4 +1,8 @@
 //! Finds the topics in which an application deletes records as a matter of course.
+//!
+//! Their replicas can start at different offsets. If the leader changes during a DeleteRecords request, the replicas
+//! that have applied it remain ahead of the new leader until the next one. Lost files differ from that, because the log
+//! then starts where a segment did.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +14,10 @@ use super::DataChecker;
 use super::baseline::{Baseline, TopicPartition};
 use super::fetch::{READ_UNCOMMITTED, locate};
 use super::live::{LiveCluster, get};
-use super::replicas::name;
+use super::replicas::{is_repartition_topic, name};
 
 impl DataChecker {
-    /// Returns the topics that have been purged since the recording.
+    /// Returns the topics that have been purged before or since the recording.
     ///
     /// # Errors
     ///
@@ -28,8 +32,13 @@ impl DataChecker {
             listings: self.plan.listings,
             ..recording.into_baseline()
         };
-        Ok(purged_since(&baseline, &live))
+        Ok(&purged_before(&baseline, &live) | &purged_since(&baseline, &live))
     }
+}
+
+/// Returns true if Kafka Streams purges `topic`, or if it is one of the `purged` topics.
+pub(super) fn is_purged(topic: &str, purged: &BTreeSet<String>) -> bool {
+    is_repartition_topic(topic) || purged.contains(topic)
 }
 
 /// Returns the topics with a higher log start offset, unless that can be due to lost files.
@@ -59,8 +68,13 @@ fn topics(baseline: &Baseline, predicate: impl Fn(&TopicPartition, Offset) -> bo
 }
 
 impl Baseline {
+    /// Returns true if a purge explains that a replica starts at `offset`.
+    pub(super) fn is_purged_to(&self, key: &TopicPartition, offset: Offset, live: &LiveCluster) -> bool {
+        is_purged(&key.0, &self.purged) && !self.is_segment_start(key, offset, live)
+    }
+
     /// Returns true if a recorded segment starts at `offset`, as the log does after the loss of the earlier ones.
-    pub(super) fn is_segment_start(&self, key: &TopicPartition, offset: Offset, live: &LiveCluster) -> bool {
+    fn is_segment_start(&self, key: &TopicPartition, offset: Offset, live: &LiveCluster) -> bool {
         self.recorded_replicas(key, live)
             .any(|it| it.has_segment_at(offset))
     }

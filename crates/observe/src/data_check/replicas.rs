@@ -67,17 +67,21 @@ impl LiveCluster {
     }
 
     /// Returns the loss of a follower that has deleted records which its leader retains. It started at `earlier_start`
-    /// when the topic had `earlier_retention`.
+    /// when the topic had `earlier_retention`. `is_purged_to` returns true if DeleteRecords explains a log start offset.
     pub(super) fn lost_start(
         &self,
         broker: NodeId,
         key: &TopicPartition,
         (earlier_start, earlier_retention): (Offset, Retention),
+        is_purged_to: impl Fn(Offset) -> bool,
         now: Timestamp,
     ) -> Fetched<Option<Observation>> {
         let replica = self.replica(broker, key)?;
         let leader_start = *get(&self.log_start_offsets, key)?;
-        if replica.start <= earlier_start.max(leader_start) || self.is_tiered(&key.0) {
+        if replica.start <= earlier_start.max(leader_start)
+            || self.is_tiered(&key.0)
+            || is_purged_to(replica.start)
+        {
             return Ok(None);
         }
         let (retention, record) = (*get(&self.retention, &key.0)?, *get(&self.retained, key)?);

@@ -179,6 +179,26 @@ fn preferred_leader_is_stopped_before_its_loss_spreads() {
 
 #[test]
 #[ignore = "soak test"]
+fn purge_that_reached_one_replica_is_no_loss() {
+    // Broker 1 never leads `trimmed`, so the other replicas never adopt its log start offset.
+    let migration = start("plan-replicas-purge", 3, "2,3,1", &[("app-repartition", "1,2,3")]);
+    migration.plan("online", "");
+    // The result of DeleteRecords if the leader changes before the followers' next fetch.
+    let purge = r"printf '0\n2\ntrimmed 0 70\napp-repartition 0 70\n' >log-start-offset-checkpoint";
+    damage(&migration, 1, purge);
+
+    migration.reach_confirmation("");
+
+    migration.run("verify plan", 0);
+    for (broker, start) in [(1, "trimmed 0 70"), (2, "trimmed 0 60")] {
+        let file = format!("data/broker-{broker}/log-start-offset-checkpoint");
+        let checkpoint = fs::read_to_string(migration.cluster.dir.join(file)).unwrap();
+        assert!(checkpoint.contains(start), "{checkpoint}");
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
 fn rollback_after_a_failed_start_restores_log_start_offsets() {
     let migration = start("plan-replicas-failed-start", 1, "1", &[]);
     let before = contents(&migration);

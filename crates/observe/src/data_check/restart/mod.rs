@@ -4,7 +4,7 @@ mod elect;
 pub(super) mod record;
 mod repair;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::time::Duration;
 
@@ -67,12 +67,13 @@ impl DataChecker {
         mut self,
         restart: &Restart<'_>,
     ) -> anyhow::Result<(BTreeMap<NodeId, BrokerRecord>, Vec<Finding>)> {
+        let purged = mem::take(&mut self.plan.purged);
         let outcome = self.settle(restart, |fetcher, live| {
             fetcher.add_offsets(live, |live, key| {
                 get(&live.partitions, key).map_or(LeaderEpoch(-1), |it| it.leader_epoch)
             });
             fetcher.add_retained(live, true);
-            restart.record(live)
+            restart.record(live, &purged)
         })?;
         Ok((outcome.records, restart_findings(outcome.found)))
     }
@@ -143,7 +144,7 @@ impl DataChecker {
 }
 
 impl Restart<'_> {
-    pub(super) fn record(&self, live: &LiveCluster) -> Outcome {
+    pub(super) fn record(&self, live: &LiveCluster, purged: &BTreeSet<String>) -> Outcome {
         let mut outcome = Outcome::default();
         outcome
             .records
@@ -151,7 +152,7 @@ impl Restart<'_> {
         for replica in self.replicas(live) {
             let (key, earlier) = (replica.key, self.recorded(&replica));
             let record = replica
-                .record(earlier)
+                .record(earlier, purged)
                 .inspect_err(|error| outcome.add_gap(&replica, "recorded", error));
             if let Some(record) = record.ok().or_else(|| earlier.cloned()) {
                 outcome

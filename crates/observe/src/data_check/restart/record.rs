@@ -1,6 +1,6 @@
 //! A broker's replicas before its stop, and their comparison after its start.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_log_dir::listing::{BrokerListing, Changes, ReplicaListing};
 use kraft_bridge_protocol::rpc::ErrorCode;
@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::data_check::baseline::TopicPartition;
 use crate::data_check::compare::{Observation, Rule};
 use crate::data_check::live::{FetchError, Fetched, LiveCluster, Retention, get};
+use crate::data_check::purged::is_purged;
 use crate::data_check::replicas::{Retained, is_repartition_topic, name};
 
 /// The replicas of a broker before its stop, by partition name.
@@ -30,6 +31,9 @@ pub struct ReplicaRecord {
     /// The first offset that consumers could read from the leader.
     leader_start: Offset,
     retention: Retention,
+    /// True if an application deletes the topic's records.
+    #[serde(default)]
+    is_purged: bool,
     /// `None` for a tiered topic.
     retained: Option<Retained>,
     /// `None` if they were not listed.
@@ -48,7 +52,11 @@ pub(in crate::data_check) struct Replica<'a> {
 
 impl Replica<'_> {
     /// Returns the record that replaces `earlier`. A follower's loss does not become the reference.
-    pub(in crate::data_check) fn record(&self, earlier: Option<&ReplicaRecord>) -> Fetched<ReplicaRecord> {
+    pub(in crate::data_check) fn record(
+        &self,
+        earlier: Option<&ReplicaRecord>,
+        purged: &BTreeSet<String>,
+    ) -> Fetched<ReplicaRecord> {
         let Replica { key, live, .. } = *self;
         let (replica, retention) = (live.replica(self.broker, key)?, *get(&live.retention, &key.0)?);
         let end = replica.end.min(*get(&live.high_watermarks, key)?);
@@ -63,6 +71,7 @@ impl Replica<'_> {
             end: self.epoch_end()?.unwrap_or(end).min(end),
             leader_start: *get(&live.log_start_offsets, key)?,
             retention,
+            is_purged: is_purged(&key.0, purged),
             retained: (!retention.is_tiered)
                 .then(|| get(&live.retained, key).copied())
                 .transpose()?,
@@ -112,8 +121,11 @@ impl Replica<'_> {
 
     /// Returns the loss of a follower that starts after its leader.
     pub(super) fn lost_start(&self, before: &ReplicaRecord) -> Fetched<Option<Observation>> {
+        let segments = before.segments.as_ref();
+        let is_purged_to = |start| before.is_purged && segments.is_some_and(|it| !it.has_segment_at(start));
+        let earlier = (before.start, before.retention);
         self.live
-            .lost_start(self.broker, self.key, (before.start, before.retention), self.now)
+            .lost_start(self.broker, self.key, earlier, is_purged_to, self.now)
     }
 
     fn lost_records(&self, before: &ReplicaRecord) -> Fetched<Option<Observation>> {

@@ -1,5 +1,7 @@
 //! The comparison of each replica, in the data check and after a restart.
 
+use std::collections::BTreeSet;
+
 use kraft_bridge_log_dir::listing::BrokerListing;
 use serde_json::json;
 
@@ -10,7 +12,7 @@ use crate::data_check::restart::record::Replica;
 use crate::data_check::{Listing, Restart};
 
 /// Returns a cluster whose leader and follower of `orders-0` start at these offsets.
-fn starting_at(starts: [i64; 2]) -> Fixture {
+pub(super) fn starting_at(starts: [i64; 2]) -> Fixture {
     let mut fixture = Fixture::new().with_log(starts[0], 100, 100);
     let live = &mut fixture.live;
     for (replicas, start) in live.replicas.values_mut().zip(starts) {
@@ -70,7 +72,7 @@ fn follower_may_lack_only_what_retention_explains() {
 fn restart_distinguishes_losses_from_deletions() {
     let key = key("orders");
     let before = leader(&key, &starting_at([10; 2]), &listing(&[5, 40, 80], 1))
-        .record(None)
+        .record(None, &BTreeSet::new())
         .unwrap();
     for (cause, start, epoch_end, bases, loss, repair) in [
         ("nothing", 10, 100, &[5, 40, 80][..], None, None),
@@ -103,7 +105,7 @@ fn loss_of_a_follower_outlasts_its_restart_and_blocks_its_leader() {
             listing: &Listing::default(),
             records,
         };
-        restart.record(&starting_at(starts).live)
+        restart.record(&starting_at(starts).live, &BTreeSet::new())
     };
     let intact = stop(BROKERS[1], [10, 10], &BTreeMap::new()).records;
     let damaged = stop(BROKERS[1], [10, 100], &intact).records;
@@ -115,7 +117,7 @@ fn loss_of_a_follower_outlasts_its_restart_and_blocks_its_leader() {
 fn loss_spreads_from_a_current_or_preferred_leader() {
     let (key, [own, other]) = (key("orders"), BROKERS);
     let before = leader(&key, &starting_at([10; 2]), &listing(&[5, 40], 1))
-        .record(None)
+        .record(None, &BTreeSet::new())
         .unwrap();
     for (current, preferred, starts, spreads) in [
         (other, own, [40, 10], true),
@@ -132,5 +134,29 @@ fn loss_spreads_from_a_current_or_preferred_leader() {
         partition.replicas.sort_by_key(|id| *id != preferred);
         let loss = leader(&key, &fixture, &listing).spreading_loss(&before);
         assert_eq!(loss.is_some(), spreads, "{current} {preferred} {starts:?}");
+    }
+}
+
+#[test]
+fn restarted_replica_may_be_ahead_of_its_leader_after_a_purge() {
+    let key = key("orders");
+    for (purged, start, is_lost) in [("orders", 30, false), ("orders", 40, true), ("other", 30, true)] {
+        let before = leader(&key, &starting_at([10; 2]), &listing(&[5, 40], 1))
+            .record(None, &[purged.to_owned()].into())
+            .unwrap();
+        let mut fixture = starting_at([10, start]);
+        fixture.live_orders().replicas.reverse();
+        let preferred = Replica {
+            broker: BROKERS[1],
+            key: &key,
+            live: &fixture.live,
+            listing: None,
+            now: NOW,
+        };
+        let losses = [
+            preferred.loss(&before).unwrap(),
+            preferred.spreading_loss(&before),
+        ];
+        assert_eq!(losses.map(|it| it.is_some()), [is_lost; 2], "{purged} {start}");
     }
 }

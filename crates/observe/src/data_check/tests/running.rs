@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use super::replicas::starting_at;
 use super::*;
 use crate::data_check::online::OnlineRecording;
 use crate::data_check::purged::{purged_before, purged_since};
@@ -211,6 +212,24 @@ fn deletion_is_a_problem_unless_the_topic_was_already_purged() {
         baseline.listings.running = listing(&[10, base]);
         baseline.purged = purged_since(&baseline, &before.live);
         assert_eq!(codes(&baseline, &after), expected, "{start} {base}");
+    }
+}
+
+#[test]
+fn follower_may_be_ahead_of_its_leader_after_a_purge() {
+    for (purged, start, expected) in [
+        ("orders", 30, ""),
+        ("orders", 50, "segment-lost"),
+        ("other", 30, "segment-lost"),
+    ] {
+        let mut baseline = online(&[]);
+        baseline.listings.running = listing(&[5, 50]);
+        baseline.purged.insert(purged.to_owned());
+        assert_eq!(
+            codes(&baseline, &starting_at([10, start])),
+            expected,
+            "{purged} {start}"
+        );
     }
 }
 
