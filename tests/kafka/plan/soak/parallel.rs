@@ -31,21 +31,30 @@ fn batches_follow_the_replicas_rather_than_the_racks() {
 
     migration.reach_confirmation("--parallel rack");
     migration.assert_running(&brokers, Some("kafka-new"));
-    assert_batches(&migration, 2);
+    assert_batches(&migration, 2, false);
     traffic.wait_for_progress().unwrap();
 
-    migration.run("rollback plan --apply --timeout 4m --parallel 4", 0);
+    let output = migration.run("rollback plan --apply --timeout 4m --parallel 4", 0);
     migration.assert_running(&brokers, Some("kafka-old"));
-    assert_batches(&migration, 4);
+    assert_batches(&migration, 4, output.contains("no longer adds followers"));
     println!("{}", traffic.finish().unwrap());
     cluster.clients.check_unchanged().unwrap();
 }
 
 /// Asserts that in each of this many rolling restarts, exactly the brokers of the second rack stopped together.
-fn assert_batches(migration: &Migration, restarts: usize) {
+/// A leader that `has_stalled` in the last one is restarted alone (`findings/selectors-share-sensors.sh`).
+fn assert_batches(migration: &Migration, mut restarts: usize, has_stalled: bool) {
     let cluster = &migration.cluster;
-    let rounds = cluster.hook.rounds(&cluster.broker_ids()).unwrap();
+    let mut rounds = cluster.hook.rounds(&cluster.broker_ids()).unwrap();
     let expected = BTreeSet::from([BTreeSet::from([1]), BTreeSet::from([3]), BTreeSet::from([2, 4])]);
+    if has_stalled {
+        restarts -= 1;
+        let last = rounds.split_off(restarts * expected.len());
+        assert!(
+            last.iter().all(|it| it.len() == 1 || expected.contains(it)),
+            "{last:?}"
+        );
+    }
     assert_eq!(rounds.len(), restarts * expected.len(), "{rounds:?}");
     for batches in rounds.chunks(expected.len()) {
         assert_eq!(
