@@ -1,8 +1,8 @@
 //! Finds the topics in which an application deletes records as a matter of course.
 //!
 //! Their replicas can start at different offsets. If the leader changes during a DeleteRecords request, the replicas
-//! that have applied it remain ahead of the new leader until the next one. Lost files differ from that, because the log
-//! then starts where a segment did.
+//! that have applied it remain ahead of the new leader until the next request. A replica that has lost files starts at
+//! the base offset of a recorded segment instead.
 
 use std::collections::BTreeSet;
 
