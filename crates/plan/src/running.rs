@@ -50,7 +50,7 @@ pub struct RunningConfig {
     /// The values in effect, except for secrets. A value is empty if neither a key nor a default sets it.
     #[serde(default)]
     pub(crate) in_effect: Settings,
-    /// The log directories that are offline or full, each with its state.
+    /// The log directories that are offline, full or not described, each with its state.
     #[serde(skip)]
     unusable_log_dirs: Vec<(String, String)>,
 }
@@ -129,13 +129,15 @@ impl RunningConfig {
                     format!("has only {} MiB of free space", free >> 20)
                 }
                 (ErrorCode::None, _) => continue,
-                (error, _) => format!("is offline ({error})"),
+                (error @ ErrorCode::KafkaStorageError, _) => format!("is offline ({error})"),
+                // The directory can be healthy, or damaged in a way that the broker has not detected yet.
+                (error, _) => format!("was not checked: DescribeLogDirs returned {error}"),
             };
             self.unusable_log_dirs.push((result.log_dir.clone(), state));
         }
     }
 
-    /// Reports the log directories of broker `id` that are offline or full.
+    /// Reports the log directories of broker `id` that are offline, full or not described.
     pub fn unusable_log_dirs(&self, id: NodeId) -> Vec<Finding> {
         let finding = |(path, state): &(String, String)| {
             Code::LogDirUnusable.at(path, format!("the log directory {path} of broker {id} {state}"))
@@ -503,5 +505,28 @@ pub(crate) mod tests {
         let mut running = described("log.dirs=./b,/a");
         running.resolve_log_dirs(&["/a", "/opt/./b"]);
         assert_eq!(running.statics["log.dirs"], "/opt/./b,/a");
+    }
+
+    #[test]
+    fn only_a_storage_error_means_that_a_log_dir_is_offline() {
+        for (error_code, usable_bytes, expected) in [
+            (ErrorCode::None, -1, None),
+            (ErrorCode::None, USABLE_BYTES_MIN, None),
+            (ErrorCode::None, 0, Some("has only 0 MiB")),
+            (ErrorCode::KafkaStorageError, -1, Some("is offline")),
+            (ErrorCode::UnknownServerError, -1, Some("was not checked")),
+        ] {
+            let mut running = described("");
+            running.add_log_dirs(&[DescribeLogDirsResult {
+                error_code,
+                usable_bytes,
+                ..Default::default()
+            }]);
+            let problem = running.unusable_log_dirs(NodeId(1)).pop().map(|it| it.problem);
+            match (&problem, expected) {
+                (Some(problem), Some(expected)) => assert!(problem.contains(expected), "{problem}"),
+                _ => assert_eq!(problem.as_deref(), expected),
+            }
+        }
     }
 }

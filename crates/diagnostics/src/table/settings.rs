@@ -86,9 +86,12 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "compare the old and the new service by hand",
         is_inconclusive: true;
     LogDirUnusable = "log-dir-unusable", Blocker(ByCode),
-        summary: "a log directory of a running broker is offline or full",
+        summary: "a log directory of a running broker is offline or full, or the broker cannot describe it",
         impact: "its replicas cannot stay in sync, and the broker may not start again",
-        fix: "repair the disk or free some space. If the directory is offline, restart the broker afterwards",
+        fix: "repair the disk or free some space. If the directory is offline, restart the broker afterwards. \
+            If it was not checked, the broker's log has the cause",
+        note: "since Kafka 3.3, a broker in a chroot whose root is not a mount point cannot describe a healthy \
+            directory, and logs `Mount point not found`. Check the free space by hand, and accept this blocker",
         is_for_one_run: true;
     SettingsNotChecked = "settings-not-checked", Blocker(ByCode),
         summary: "the value that a node runs with is unknown",

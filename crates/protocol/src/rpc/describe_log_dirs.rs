@@ -34,7 +34,7 @@ crate::messages! {
 
     /// One log directory.
     DescribeLogDirsResult (versions 0..=4) {
-        /// The error code, which is set if the directory is offline.
+        /// The error code; `KAFKA_STORAGE_ERROR` if the directory is offline.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The absolute path.
         log_dir: String, since 0;
