@@ -65,6 +65,8 @@ use_tools() {
 create_root() {
   root=$(mktemp -d "$work/root.XXXXXX")
   cp -aT "$work/base" "$root"
+  # As on any host, the root is a mount point. Kafka needs that: see findings/log-dirs-need-mount-point.sh.
+  mount --bind "$root" "$root"
   mount -t proc proc "$root/proc"
   in_root apt-get update -q
   in_root apt-get install -yq --no-install-recommends "$@"
