@@ -66,6 +66,15 @@ fn import_does_not_hide_a_later_failure() {
 }
 
 #[test]
+fn output_of_a_test_is_not_a_result() {
+    run(r#"
+        record '        PASS' a
+        record '            PASS' b
+        [ "$(results pending fast)" = b ]
+    "#);
+}
+
+#[test]
 fn import_rejects_other_branches_and_uncommitted_changes() {
     run(r"
         record PASS b; results export >target/saved
