@@ -514,17 +514,12 @@ impl<'a> Driver<'a> {
         let hands_over = self.plan.manifest.hands_over() && self.position()?.has_confirmed_hand_over;
         let service = |launch: &Launch| {
             let node = self.node(launch.node)?;
-            let launches = self.journal.entries().iter().flat_map(|entry| entry.launches());
             Ok(Service {
                 node,
                 program: launch.program,
                 stage: launch.stage,
                 hands_over,
                 config: self.plan.config(node, launch.stage),
-                replaced: match node.broker {
-                    Some(_) => launch.replaced_programs(launches),
-                    None => Vec::new(),
-                },
             })
         };
         launches.iter().map(service).collect()

@@ -67,11 +67,8 @@ pub(super) struct ExecutorArgs {
     /// with the same stdin and stdout. Default: run them on this host.
     #[arg(long, value_name = "SCRIPT")]
     node_hook: Option<PathBuf>,
-    /// For a plan from --broker-config: control the units or run the commands that this Ansible inventory declares.
-    #[arg(long, value_name = "INVENTORY", conflicts_with_all = ["hook", "node_hook"])]
-    ansible: Option<PathBuf>,
-    /// Stop and start the nodes by hand, although the last run had --hook or --ansible.
-    #[arg(long, conflicts_with_all = ["hook", "ansible"])]
+    /// Stop and start the nodes by hand, although the last run had --hook.
+    #[arg(long, conflicts_with = "hook")]
     manual: bool,
     /// Online: restart the brokers of one rack, or up to N brokers, together. Brokers that share a partition never
     /// restart together.
@@ -116,7 +113,7 @@ impl ExecutorArgs {
     pub(super) fn reject_for_quorum(&self) -> anyhow::Result<()> {
         anyhow::ensure!(
             !self.is_given(),
-            "--hook, --node-hook, --ansible and --manual require a plan, not a quorum"
+            "--hook, --node-hook and --manual require a plan, not a quorum"
         );
         anyhow::ensure!(
             self.parallel == Parallel::default(),
@@ -201,7 +198,7 @@ impl ExecutorArgs {
         ExecutorOptions {
             hook: self.hook.clone(),
             node_hook: self.node_hook.clone(),
-            ansible: self.ansible.clone(),
+            removed_ansible: None,
         }
     }
 }

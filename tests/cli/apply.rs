@@ -91,6 +91,55 @@ fn apply_reuses_the_executor_of_the_last_run() {
     assert!(code == 1 && text.contains("--hook /bin/true"), "{text}");
 }
 
+/// Writes `state/executor.json` as version 0.3.0 did.
+fn save_executor_of_0_3_0(plan: &Path, hook: Option<&str>, ansible: Option<&str>) {
+    let options = json!({"hook": hook, "nodeHook": null, "ansible": ansible});
+    fs::create_dir_all(plan.join("state")).unwrap();
+    fs::write(plan.join("state/executor.json"), options.to_string()).unwrap();
+}
+
+#[test]
+fn apply_reuses_the_hook_that_0_3_0_saved() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    save_executor_of_0_3_0(&plan, Some("/bin/true"), None);
+
+    let (code, text) = run("apply", &plan, &["--timeout", "1s"]);
+
+    assert!(code == 1 && text.contains("--hook /bin/true"), "{text}");
+}
+
+#[test]
+fn inventory_that_0_3_0_saved_requires_a_new_executor() {
+    const REMOVED: &str = "`apply --ansible`, which was removed";
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    save_executor_of_0_3_0(&plan, None, Some("/etc/ansible/hosts"));
+    let run_unwrapped = |command: &str, options: &[&str]| {
+        let (code, text) = run(command, &plan, options);
+        (code, itertools::join(text.split_whitespace(), " "))
+    };
+
+    for command in ["apply", "rollback"] {
+        let (code, text) = run_unwrapped(command, &["--timeout", "1s"]);
+        assert!(code == 2 && text.contains(REMOVED), "{command}: {text}");
+        assert!(
+            text.contains("--node-hook SCRIPT") && text.contains("--manual"),
+            "{text}"
+        );
+    }
+    let (_, text) = run_unwrapped("status", &[]);
+    assert!(!text.contains("--ansible"), "{text}");
+
+    for options in [
+        &["--hook", "/bin/true", "--timeout", "1s"][..],
+        &["--timeout", "1s"],
+    ] {
+        let (code, text) = run_unwrapped("apply", options);
+        assert!(code == 1 && text.contains("--hook /bin/true"), "{text}");
+    }
+}
+
 #[test]
 fn plan_that_was_not_applied_cannot_be_finalized_or_verified() {
     let dir = tempfile::tempdir().unwrap();

@@ -58,7 +58,7 @@ fn introduction(plan: &Plan, path: &str) -> String {
     } else if plan.has_containers() {
         "It replaces the containers itself, and deletes no volume."
     } else {
-        "Add `--hook SCRIPT` or `--ansible INVENTORY`; without them, it prints each action on a node for you to perform."
+        "Add `--hook SCRIPT --node-hook SCRIPT`; without them, it prints each action on a node for you to perform."
     };
     format!(
         "# Migrate cluster {cluster_id} to KRaft

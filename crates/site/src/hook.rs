@@ -65,7 +65,7 @@ impl Site for Hook<'_> {
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
         self.hosts.run(exchanges, |_| {
-            bail!("it is not on this host; pass --node-hook with a script that runs commands there, or use --ansible")
+            bail!("it is not on this host; pass --node-hook with a script that runs commands there")
         })
     }
 }

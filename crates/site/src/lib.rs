@@ -2,7 +2,6 @@
 //!
 //! A site makes no decision about the migration. The sequencer observes whether an action had any effect.
 
-mod ansible;
 pub mod containers;
 mod exchange;
 pub mod files;
@@ -33,7 +32,7 @@ pub use self::options::ExecutorOptions;
 /// One result for each node of a call, in the same order.
 pub type PerNode<T> = Vec<anyhow::Result<T>>;
 
-/// The place where a plan's nodes run: hosts that hooks, Ansible or the operator control, or a container platform.
+/// The place where a plan's nodes run: hosts with systemd, hosts that hooks or the operator control, or a container platform.
 pub trait Site {
     /// Stops or starts all `services` at once: one may not become ready without the others.
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()>;
@@ -155,8 +154,6 @@ pub struct Service<'a> {
     pub hands_over: bool,
     /// The plan's file for that stage.
     pub config: PathBuf,
-    /// The other programs that a broker has run. Empty for a controller, which can have moved to a broker's host.
-    pub replaced: Vec<Program>,
 }
 
 impl Verb {

@@ -11,7 +11,6 @@ use kraft_bridge_observe::journal::read_json;
 use kraft_bridge_plan::{Plan, quoted};
 use serde::{Deserialize, Serialize};
 
-use crate::ansible::Ansible;
 use crate::containers::{Containers, Deployment};
 use crate::hook::{Hook, Hosts};
 use crate::manual::Manual;
@@ -27,8 +26,9 @@ pub struct ExecutorOptions {
     pub hook: Option<PathBuf>,
     /// Script that runs a command on a node's host.
     pub node_hook: Option<PathBuf>,
-    /// Ansible inventory.
-    pub ansible: Option<PathBuf>,
+    /// Inventory of `apply --ansible`, if version 0.3.0 saved one. Options that have it select no site.
+    #[serde(rename = "ansible", skip_serializing_if = "Option::is_none")]
+    pub removed_ansible: Option<PathBuf>,
 }
 
 impl ExecutorOptions {
@@ -36,13 +36,14 @@ impl ExecutorOptions {
     ///
     /// # Errors
     ///
-    /// Fails if the plan's description of its hosts or containers is invalid.
+    /// Fails if the plan's description of its hosts or containers is invalid, or if the executor was removed.
     pub fn site<'a>(
         &'a self,
         plan: &'a Plan,
         timeout: Duration,
         instruct: Instruct,
     ) -> anyhow::Result<Box<dyn Site + 'a>> {
+        self.check_supported()?;
         let (supervisor, node_hook) = (Supervisor::new(&plan.state(), timeout), self.node_hook.as_deref());
         let hosts = Hosts {
             plan,
@@ -52,11 +53,10 @@ impl ExecutorOptions {
         if let Some(fleet) = Fleet::load(plan)? {
             return Ok(Box::new(Systemd::new(hosts, fleet)));
         }
-        Ok(match (Deployment::load(plan)?, &self.ansible, &self.hook) {
-            (Some(deployment), ..) => Box::new(Containers::new(hosts, deployment)),
-            (_, Some(inventory), _) => Box::new(Ansible { hosts, inventory }),
-            (.., Some(script)) => Box::new(Hook { hosts, script }),
-            _ => Box::new(Manual { hosts, instruct }),
+        Ok(match (Deployment::load(plan)?, &self.hook) {
+            (Some(deployment), _) => Box::new(Containers::new(hosts, deployment)),
+            (None, Some(script)) => Box::new(Hook { hosts, script }),
+            (None, None) => Box::new(Manual { hosts, instruct }),
         })
     }
 
@@ -64,20 +64,21 @@ impl ExecutorOptions {
     ///
     /// # Errors
     ///
-    /// Fails if the plan's site takes no options, a file is missing, or a script is not executable.
+    /// Fails if the plan's site takes no options, the executor was removed, or a script is missing or not executable.
     pub fn choose(plan: &Plan, given: Option<ExecutorOptions>) -> anyhow::Result<ExecutorOptions> {
         ensure!(
             given.is_none() || !plan.manages_nodes(),
-            "this plan stops and starts its nodes itself; omit --hook, --node-hook, --ansible and --manual"
+            "this plan stops and starts its nodes itself; omit --hook, --node-hook and --manual"
         );
         let options = given.map_or_else(|| ExecutorOptions::last_used(plan), Ok)?;
+        options.check_supported()?;
         let resolve = |option: &str, path: Option<PathBuf>| {
             let Some(path) = path else { return Ok(None) };
             let name = format!("{option} {}", path.display());
             let metadata = fs::metadata(&path).with_context(|| name.clone())?;
             let is_executable = metadata.is_file() && metadata.permissions().mode() & 0o111 != 0;
             ensure!(
-                is_executable || option == "--ansible",
+                is_executable,
                 "{name} is not an executable file; run `chmod +x` on it"
             );
             Ok(Some(std::path::absolute(path)?))
@@ -85,8 +86,18 @@ impl ExecutorOptions {
         Ok(ExecutorOptions {
             hook: resolve("--hook", options.hook)?,
             node_hook: resolve("--node-hook", options.node_hook)?,
-            ansible: resolve("--ansible", options.ansible)?,
+            removed_ansible: None,
         })
+    }
+
+    /// Fails for `apply --ansible`. Without its inventory, the options would select manual steps and tasks on this host.
+    fn check_supported(&self) -> anyhow::Result<()> {
+        ensure!(
+            self.removed_ansible.is_none(),
+            "the last run of this plan used `apply --ansible`, which was removed; run `apply`, `finalize`, `rollback` or \
+             `revert` with `--hook SCRIPT --node-hook SCRIPT` (see docs/guides/executors.md), or with `--manual`"
+        );
+        Ok(())
     }
 
     /// Returns the options of the plan's last `apply`, or none if it was never applied.
@@ -108,11 +119,7 @@ impl ExecutorOptions {
 
     /// Returns the options as they are written on a command line, each with a leading space.
     pub fn arguments(&self) -> String {
-        let options = [
-            ("hook", &self.hook),
-            ("node-hook", &self.node_hook),
-            ("ansible", &self.ansible),
-        ];
+        let options = [("hook", &self.hook), ("node-hook", &self.node_hook)];
         let given = options
             .iter()
             .filter_map(|(name, path)| Some((name, path.as_deref()?)));

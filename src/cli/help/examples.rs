@@ -42,7 +42,6 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
     ]),
     ("apply", &[
         ("Migrate hosts with systemd, a Compose project or a StatefulSet", "plan"),
-        ("Migrate with your own units, which an inventory declares", "plan --ansible inventory.ini"),
         ("Migrate with your own scripts, without the question",
          "plan --hook ./service.sh --node-hook ./ssh.sh --yes"),
     ]),
@@ -81,7 +80,7 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
     ("revert", &[
         ("Check a revert while the cluster runs, and list its steps", "plan"),
         ("Revert to the release that the cluster came from", "plan --apply"),
-        ("Revert to Kafka 3.9 with Ansible", "plan --to 3.9 --apply --ansible inventory.ini"),
+        ("Revert to Kafka 3.9", "plan --to 3.9 --apply"),
         ("Return to KRaft mode after a step has failed", "plan --undo"),
     ]),
     ("migrate", &[

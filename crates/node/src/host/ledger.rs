@@ -361,7 +361,7 @@ impl Ledger {
 }
 
 /// Excludes the tasks of the host's other nodes. A lock file would be a change of its own.
-pub(super) fn lock() -> Result<fs::File, FileError> {
+fn lock() -> Result<fs::File, FileError> {
     // Other users cannot open root's home, so they cannot hold the lock.
     let directory = fs::File::open("/root").or_else(|_| fs::File::open("/etc"));
     directory

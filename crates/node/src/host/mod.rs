@@ -10,7 +10,6 @@
 pub mod archive;
 mod check;
 mod class_path;
-mod declared;
 mod dependencies;
 pub mod environment;
 mod install;
@@ -37,7 +36,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::check::{Check, Readiness};
-pub use self::declared::{Declaration, Declared, DeclaredAction};
 pub use self::install::Install;
 pub use self::model::{
     Account, Broker, Content, Controller, Definition, KnownController, Role, Software, Unit,
@@ -81,7 +79,6 @@ tasks! {
     Stop() -> ();
     Start() -> ();
     Finish() -> BTreeSet<PathBuf>;
-    Declared() -> Option<String>;
 }
 
 /// Runs the task in `input`, and returns its output or the reason why it failed.

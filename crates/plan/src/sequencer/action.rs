@@ -1,6 +1,5 @@
 //! The actions that the sequencer can request. Every task and operation can be repeated after an interruption.
 
-use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -32,19 +31,6 @@ pub struct Launch {
     pub stage: Stage,
 }
 
-impl Launch {
-    /// Returns the other programs of this broker: its original one, and those of its `earlier` launches.
-    pub fn replaced_programs<'a>(self, earlier: impl IntoIterator<Item = &'a Launch>) -> Vec<Program> {
-        let own = earlier.into_iter().filter(|it| it.node == self.node);
-        let programs = own.map(|it| it.program).chain([Program::KafkaOld]);
-        programs
-            .filter(|it| *it != self.program)
-            .sorted()
-            .dedup()
-            .collect()
-    }
-}
-
 impl Action {
     /// Returns true if the action changes nothing, so that a dry run executes it.
     pub fn is_check(&self) -> bool {
@@ -53,24 +39,5 @@ impl Action {
             Action::Run(task, _) => task.row().is_check,
             Action::Cluster(operation) => operation.row().is_check,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Program::{KafkaBridge, KafkaNew, KafkaOld};
-
-    #[test]
-    fn launch_replaces_the_other_programs_of_its_broker_in_both_directions() {
-        let launch = |id, program| Launch {
-            node: NodeId(id),
-            program,
-            stage: Stage::Final,
-        };
-        let earlier = [launch(1, KafkaNew), launch(2, KafkaBridge), launch(1, KafkaNew)];
-
-        assert_eq!(launch(1, KafkaNew).replaced_programs(&earlier), [KafkaOld]);
-        assert_eq!(launch(1, KafkaOld).replaced_programs(&earlier), [KafkaNew]);
     }
 }

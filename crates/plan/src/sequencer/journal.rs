@@ -22,9 +22,10 @@ pub struct Entry {
     pub(super) event: Event,
 }
 
+#[cfg(test)]
 impl Entry {
     /// Returns the launches that this entry starts, or has found running.
-    pub fn launches(&self) -> &[Launch] {
+    pub(super) fn launches(&self) -> &[Launch] {
         match &self.event {
             Event::Executing {
                 action: Action::Start(launches),

@@ -108,7 +108,7 @@ fn boot(dir: &Path, options: SystemdOptions) -> anyhow::Result<Hosts> {
     let bin = install("java", "8")?;
     let java_8 = bin.parent().context("Java 8 has no home directory")?;
     let hosts = Hosts::boot(dir, &names, &[(java_8, Path::new("/usr/lib/jvm/java-8-openjdk"))])?;
-    hosts.write_inventory("admin", "")?;
+    hosts.write_inventory("admin")?;
     Ok(hosts)
 }
 

@@ -108,16 +108,16 @@ impl Hosts {
         )
     }
 
-    /// Writes an Ansible inventory of all hosts, followed by `more`, and returns its path.
+    /// Writes an Ansible inventory of all hosts, and returns its path.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
-    pub fn write_inventory(&self, user: &str, more: &str) -> anyhow::Result<PathBuf> {
+    pub fn write_inventory(&self, user: &str) -> anyhow::Result<PathBuf> {
         let line = |name| format!("{name} ansible_host={}\n", self.address(name));
         let hosts: String = self.names().map(line).collect();
         let text = format!(
-            "{hosts}{more}\n[all:vars]\nansible_user={user}\nansible_ssh_common_args=-F {}\n",
+            "{hosts}\n[all:vars]\nansible_user={user}\nansible_ssh_common_args=-F {}\n",
             self.ssh_config().display()
         );
         let path = self.dir.join("inventory");

@@ -4,11 +4,12 @@
 mod by_hand;
 mod changes;
 mod cluster;
-mod declared;
 mod early_errors;
 mod files;
+mod hooks;
 mod offline;
 mod online;
+mod playbook;
 mod process;
 mod rollback;
 

@@ -1,7 +1,6 @@
-//! A plan from `--broker-config`, with the operator's own units: through an inventory, and through the documented hooks.
+//! A plan from `--broker-config`, with the operator's own units and the documented hooks.
 
 use std::fs;
-use std::process::Command;
 
 use kraft_bridge_harness::hooked::write_script;
 use kraft_bridge_harness::systemd::{HostSpec, Layout, SystemdOptions, kafka_archive};
@@ -12,6 +11,7 @@ use super::{APPLY, ROLLBACK, assert_contains};
 
 const BROKER: &str = "broker-1";
 const CONTROLLER: &str = "zookeeper-1";
+const HOOKS: &str = "--hook ./hook --node-hook ./node-hook";
 const OPTIONS: SystemdOptions = SystemdOptions {
     version: KAFKA_3_9,
     hosts: &[
@@ -20,83 +20,32 @@ const OPTIONS: SystemdOptions = SystemdOptions {
     ],
     has_inter_broker_tls: false,
 };
-const COMMANDS: &str = "zookeeper-1 kraft_bridge_start_command='systemctl enable --now {{ kraft_bridge_node.program }}' \
-                        kraft_bridge_stop_command='systemctl disable --now $KRAFT_BRIDGE_PROGRAM'";
-/// Lines of the inventory, and a part of the error that each causes.
-const MISTAKES: [(&str, &str); 4] = [
-    (
-        "broker-1 kraft_bridge_node_ids=1\nzookeeper-1 kraft_bridge_node_ids=[1]",
-        "matches broker-1 and zookeeper-1",
-    ),
-    (
-        r#"broker-1 kraft_bridge_units='{"kafka-old": "kafka", "kafka-new": "none"}'"#,
-        "the unit none is missing",
-    ),
-    (
-        r#"broker-1 kraft_bridge_units='{"kafka-old": "kafka", "kafka-new": "kafka"}'"#,
-        "share a unit",
-    ),
-    (
-        "broker-1 kraft_bridge_check_command=/bin/false",
-        "kraft_bridge_check_command failed",
-    ),
-];
 
 #[test]
 #[ignore = "soak test"]
-fn playbooks_pass_ansible_lint() {
-    let output = Command::new("ansible-lint")
-        .args(["--offline", "--strict", "--profile", "production", "--nocolor"])
-        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/ansible"))
-        .output()
-        .expect("cannot start ansible-lint; run `apt-get install ansible-lint`");
-    assert!(output.status.success(), "{output:?}");
-}
-
-#[test]
-#[ignore = "soak test"]
-fn declared_units_migrate_and_documented_hooks_roll_back() {
-    let cluster = Cluster::start("systemd-declared", OPTIONS);
+fn documented_hooks_migrate_and_roll_back() {
+    let cluster = Cluster::start("systemd-hooks", OPTIONS);
     install_by_hand(&cluster);
     cluster.kraft_bridge(&format!(
         "plan --broker-config old.properties --zookeeper-jaas old.conf --controller 3000@{}:9093 --method online --output plan",
         cluster.hosts.address(CONTROLLER)
     ));
-    let apply = |inventory: &str, options: &str| {
-        cluster.hosts.write_inventory("admin", inventory).unwrap();
-        cluster
-            .try_kraft_bridge(&format!("{APPLY} --ansible hosts/inventory {options}"))
-            .1
-    };
-    for (inventory, expected) in MISTAKES {
-        assert_contains(&apply(inventory, ""), expected);
-    }
-    cluster.run(
-        BROKER,
-        "echo other >/etc/other && ln -s /etc/other /etc/kafka/kafka-new.properties",
-    );
-    assert_contains(&apply("", ""), "root does not control the symbolic link");
-    cluster.run(BROKER, "rm /etc/kafka/kafka-new.properties");
-
-    assert_contains(&apply("", ""), "paused at the last point of rollback");
-    assert_units(&cluster, "kafka-new", "kraft-bridge");
-    let access = "cd /etc/kafka && test -L server.properties && stat -Lc '%U %a' server.properties kafka-new.properties";
-    assert_eq!(cluster.run(BROKER, access), "kafka 640\nkafka 600");
-    assert_eq!(
-        cluster.run(BROKER, "cat /opt/kafka/config/server.properties.*~"),
-        fs::read_to_string(cluster.dir.join("old.properties")).unwrap()
-    );
-
     write_documented_hooks(&cluster);
-    cluster.kraft_bridge(&format!("{ROLLBACK} --hook ./hook --node-hook ./node-hook"));
+
+    let (_, output) = cluster.try_kraft_bridge(&format!("{APPLY} {HOOKS}"));
+    assert_contains(&output, "paused at the last point of rollback");
+    assert_units(&cluster, "kafka-new", "kraft-bridge");
+
+    cluster.kraft_bridge(&format!("{ROLLBACK} {HOOKS}"));
     assert_units(&cluster, "kafka", "");
 
-    assert_contains(&apply(COMMANDS, "--yes"), "ok: the cluster runs Kafka");
+    let output = cluster.kraft_bridge(&format!("{APPLY} {HOOKS} --yes"));
+    assert_contains(&output, "ok: the cluster runs Kafka");
     assert_units(&cluster, "kafka-new", "kafka-new");
     cluster.clients.check_unchanged().unwrap();
 }
 
-/// Installs the new release and the role's default units, and copies the broker's files.
+/// Installs kraft-bridge, the new release and the units that the hook names, and copies the broker's files.
 fn install_by_hand(cluster: &Cluster) {
     for (source, copy) in [("server.properties", "old.properties"), ("jaas.conf", "old.conf")] {
         fs::write(
@@ -150,6 +99,12 @@ fn install_by_hand(cluster: &Cluster) {
             host,
             "mkdir /opt/new && tar -xzf new.tgz --strip-components 1 -C /opt/new",
         );
+        fs::copy(
+            cluster.dir.join("kraft-bridge"),
+            cluster.hosts.file(host, "root/kraft-bridge"),
+        )
+        .unwrap();
+        cluster.run(host, "install kraft-bridge /usr/local/bin");
     }
 }
 
@@ -160,12 +115,6 @@ fn write_documented_hooks(cluster: &Cluster) {
     for (name, rest) in ["hook", "node-hook"].into_iter().zip(scripts) {
         write_script(&cluster.dir.join(name), rest.split_once("```").unwrap().0).unwrap();
     }
-    fs::copy(
-        cluster.dir.join("kraft-bridge"),
-        cluster.hosts.file(BROKER, "root/kraft-bridge"),
-    )
-    .unwrap();
-    cluster.run(BROKER, "install kraft-bridge /usr/local/bin");
 }
 
 /// Asserts which unit of each host runs, and that a reboot would start only that one.
