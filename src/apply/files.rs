@@ -24,7 +24,7 @@ pub(super) fn revert_data(plan: &Plan) -> PathBuf {
     plan.state().join("revert-data")
 }
 
-/// Returns the file with the activity of the clients. Version 0.2.0 wrote `activity.json`, in another format.
+/// Returns the file with the activity of the clients.
 pub(super) fn activity(plan: &Plan) -> PathBuf {
     plan.state().join("client-activity.json")
 }

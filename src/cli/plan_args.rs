@@ -9,7 +9,7 @@ use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_site::containers::{Gateway, attach};
 
-use crate::workflows::plan::{hide_from_git, save_accepted};
+use crate::workflows::plan::save_accepted;
 
 /// A plan, and blockers to add to those that it accepts.
 #[derive(Debug, Args)]
@@ -42,7 +42,6 @@ pub(super) struct OpenPlan {
 /// Loads and attaches a plan. Every command opens its plan this way.
 pub(super) fn open_plan(directory: &Path) -> anyhow::Result<OpenPlan> {
     let mut plan = Plan::load(directory)?;
-    hide_from_git(&plan.path);
     let _gateway = attach(&mut plan)?;
     Ok(OpenPlan {
         plan,

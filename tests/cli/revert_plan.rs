@@ -10,14 +10,28 @@ use crate::support::{names, tree};
 
 const REVERT_TO_3_9: &str = "revert --to 3.9 --hook /bin/true --node-hook /bin/false --timeout 1s";
 
+/// The steps of a revert to Kafka 2.8. No journal of a release has a revert.
+const REVERT_STEPS: &str = r#"[
+    {"run": [{"revert": "export"}, "voters"]}, {"cluster": {"revert": "check"}},
+    {"run": [{"revert": "check"}, "brokers"]}, {"cluster": {"check-transactions": "revert-stop"}},
+    "confirm-outage", "stop-brokers", "stop-controllers",
+    {"run": [{"revert": "export-final"}, "all"]}, {"cluster": {"revert": "check-final"}},
+    {"run": [{"revert": "check-final"}, "brokers"]}, {"cluster": {"check-transactions": "revert-start"}},
+    {"run": [{"revert": "check-stopped"}, "all"]}, {"cluster": {"revert": "apply"}},
+    {"run": [{"revert": "apply"}, "brokers"]}, {"run": [{"revert": "check-stopped"}, "all"]},
+    {"start-brokers": {"program": "kafka-old", "stage": "original"}}, {"await": "leaders"}, {"await": "replicas"},
+    {"cluster": {"revert": "verify"}}, {"run": [{"revert": "set-aside"}, "controllers"]}
+]"#;
+
 /// Appends a run to the journal: its beginning, the steps that it finished, and one action.
 fn append(plan: &Path, goal: Value, finished: &[Value], action: Value) {
     let manifest: Value = serde_json::from_slice(&fs::read(plan.join("plan.json")).unwrap()).unwrap();
-    let mut header = include_str!("../../fixtures/journals/0.2.0-offline/journal.jsonl")
-        .lines()
-        .map(|line| serde_json::from_str::<Value>(line).unwrap())
-        .find(|entry| entry["goal"] == goal)
-        .unwrap();
+    let journal = include_str!("../../fixtures/journals/0.3.0-offline/journal.jsonl");
+    let mut header: Value = serde_json::from_str(journal.lines().next().unwrap()).unwrap();
+    if goal != "migrate" {
+        header["steps"] = serde_json::from_str(REVERT_STEPS).unwrap();
+    }
+    header["goal"] = goal;
     header["plan"]["clusterId"] = manifest["clusterId"].clone();
     let mut entries = vec![header];
     entries.extend(

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::apply::{offline_plan, run};
-use crate::plan::{CAPTURE, plan};
-use crate::support::{capture, kraft_bridge, tree};
+use crate::plan::plan;
+use crate::support::{capture, tree};
 
 #[test]
 fn plan_with_an_invalid_host_is_not_loaded() {
@@ -88,32 +88,18 @@ fn git_stages_only_the_public_manifests_of_a_plan() {
 }
 
 #[test]
-fn older_plan_is_hidden_from_git_by_its_next_command() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = offline_plan(dir.path());
-    for arguments in [&["rollback"][..], &["plan", "--from", CAPTURE, "--refresh"]] {
-        fs::remove_file(plan.join(".gitignore")).unwrap();
-        assert!(staged(dir.path()).contains("broker-client.properties"));
-
-        kraft_bridge().args(arguments).arg(&plan).output().unwrap();
-
-        assert_eq!(staged(dir.path()), "", "{arguments:?}");
-    }
-}
-
-#[test]
 fn control_characters_reach_neither_output_nor_logs() {
     let dir = tempfile::tempdir().unwrap();
     let (_, text) = run("dump", &capture(dir.path(), &[("/a\x1b[1m\x07", "")]), &[]);
     assert!(text.contains(r"/a\u001b[1m\u0007"), "{text:?}");
 
-    // The warning about a file that cannot be written contains the plan's path.
-    let plan = dir.path().join("a\x07");
-    fs::rename(offline_plan(dir.path()), &plan).unwrap();
-    fs::remove_file(plan.join(".gitignore")).unwrap();
-    fs::create_dir(plan.join(".gitignore.kraft-bridge-tmp")).unwrap();
-    let (_, text) = run("rollback", &plan, &[]);
-    assert!(text.contains("from Git") && !text.contains('\x07'), "{text:?}");
+    // The warning about a truncated transaction log contains its path.
+    let directory = dir.path().join("a\x07");
+    let log = include_bytes!("../../fixtures/zookeeper/3.8.4/version-2/log.1");
+    fs::create_dir(&directory).unwrap();
+    fs::write(directory.join("log.1"), &log[..40]).unwrap();
+    let (_, text) = run("dump", &directory.join("log.1"), &[]);
+    assert!(text.contains("incomplete") && !text.contains('\x07'), "{text:?}");
 }
 
 #[test]

@@ -48,7 +48,6 @@ pub struct RunningConfig {
     /// True if `statics` lacks the keys that Kafka does not declare, such as `super.users`.
     is_partial: bool,
     /// The values in effect, except for secrets. A value is empty if neither a key nor a default sets it.
-    #[serde(default)]
     pub(crate) in_effect: Settings,
     /// The log directories that are offline, full or not described, each with its state.
     #[serde(skip)]

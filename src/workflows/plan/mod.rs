@@ -35,7 +35,7 @@ use kraft_bridge_site::containers::{Gateway, Location};
 pub(crate) use self::hosts::HostOptions;
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
-pub(crate) use self::write::{hide_from_git, save_accepted};
+pub(crate) use self::write::save_accepted;
 use super::clients::{ClientOptions, Clients};
 use super::plan_check::check_plan_with;
 

@@ -6,10 +6,8 @@ use std::path::{self, Path, PathBuf};
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Acceptance, Severity};
-use kraft_bridge_files::atomic_file::{
-    FileError, if_exists, rename, replace, replace_with_mode, sync_directory, write_new,
-};
-use kraft_bridge_files::private::{FILE_MODE, create_directory};
+use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, sync_directory, write_new};
+use kraft_bridge_files::private::create_directory;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
 use super::NewPlan;
@@ -19,14 +17,9 @@ pub(super) const ALERTS: &str = "alerts.yml";
 pub(super) const RUNBOOK: &str = "runbook.md";
 const GITIGNORE: &str = "# A plan contains credentials.\n*\n!/manifests/\n!/manifests/kafka.yaml\n";
 
-/// Hides a plan directory from Git, unless it has a `.gitignore`. Plans of 0.2.0 have none, and may be read-only.
-pub(crate) fn hide_from_git(directory: &Path) {
-    let path = directory.join(".gitignore");
-    if !path.exists()
-        && let Err(error) = replace_with_mode(&path, GITIGNORE.as_bytes(), FILE_MODE)
-    {
-        tracing::warn!(%error, "Cannot hide the plan's credentials from Git");
-    }
+/// Hides a new directory from Git.
+fn hide_from_git(directory: &Path) -> Result<(), FileError> {
+    write_new(&directory.join(".gitignore"), GITIGNORE.as_bytes())
 }
 
 /// Fails if `directory` exists and is not an empty directory.
@@ -48,14 +41,15 @@ pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
     let parent = directory
         .parent()
         .context("--output cannot be the root directory")?;
-    fs::create_dir_all(parent)
+    let temporary = fs::create_dir_all(parent)
         .and_then(|()| {
             tempfile::Builder::new()
                 .prefix(".kraft-bridge-plan-")
                 .tempdir_in(parent)
         })
-        .inspect(|temporary| hide_from_git(temporary.path()))
-        .with_context(|| format!("cannot create a directory in {}", parent.display()))
+        .with_context(|| format!("cannot create a directory in {}", parent.display()))?;
+    hide_from_git(temporary.path())?;
+    Ok(temporary)
 }
 
 /// Reads the sources about `clients`, and writes the plan. `staged` is a directory in [`staging`] to move into it.
@@ -79,7 +73,7 @@ pub(super) fn write(
         ..target.clone()
     };
     write_tree(&plan.path, &draft.files(None)?)?;
-    write_new(&plan.path.join(".gitignore"), GITIGNORE.as_bytes())?;
+    hide_from_git(&plan.path)?;
     let read = |file: &Path| fs::read(file).with_context(|| format!("cannot read {}", file.display()));
     if let Some(file) = &new.zookeeper_jaas {
         write_new(&plan.zookeeper_jaas(), &read(file)?)?;

@@ -38,7 +38,6 @@ pub struct ProcessConfig {
     /// Its process; `None` if it is stopped, or is a kraft-bridge controller.
     pub jvm: Option<Jvm>,
     /// The files that its process writes its output to.
-    #[serde(default)]
     pub logs: Logs,
 }
 

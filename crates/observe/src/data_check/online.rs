@@ -41,7 +41,7 @@ pub struct OnlineRecording {
 struct RecordedPartition {
     leader_epoch: LeaderEpoch,
     log_start_offset: Offset,
-    /// The highest log start offset of any replica. Version 0.2.0 did not record it.
+    /// The highest log start offset of any replica; `None` if no replica reported one.
     highest_start: Option<Offset>,
     /// The exclusive end of the committed records up to that epoch.
     end_offset: Offset,

@@ -29,7 +29,6 @@ pub struct Tracker {
     /// The reason why no sample of the recording was complete.
     pub(super) recording_gap: Option<String>,
     pub(super) stage: Option<Stage>,
-    #[serde(default)]
     is_in_hand_over: bool,
     #[serde(skip)]
     pub(super) run: Run,

@@ -23,7 +23,6 @@ pub struct Evidence {
     pub(super) brokers: BTreeMap<NodeId, Broker>,
     pub(super) software: BTreeSet<Software>,
     /// True if a client has fetched from `__consumer_offsets`.
-    #[serde(default)]
     pub(super) has_offsets_reader: bool,
     /// The clients in request logs, by subject.
     pub(super) senders: BTreeMap<String, BTreeSet<String>>,

@@ -268,7 +268,7 @@ mod tests {
     /// Returns the timeline of the first `entries` of a real journal.
     fn timeline(method: &str, entries: usize) -> Timeline {
         let directory = format!(
-            "{}/../../fixtures/journals/0.2.0-{method}",
+            "{}/../../fixtures/journals/0.3.0-{method}",
             env!("CARGO_MANIFEST_DIR")
         );
         let read = |name| fs::read_to_string(format!("{directory}/{name}")).unwrap();
@@ -295,8 +295,8 @@ mod tests {
             )
         };
         assert_eq!(durations(20), [None]);
-        assert_eq!(durations(usize::MAX), [Some(34_122), Some(19_233)]);
-        assert!(timeline("offline", usize::MAX).revert_verified.is_some());
+        assert_eq!(durations(usize::MAX), [Some(42_131)]);
+        assert!(timeline("offline", usize::MAX).revert_verified.is_none());
     }
 
     #[test]

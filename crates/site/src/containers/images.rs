@@ -41,7 +41,6 @@ pub struct Images {
     /// By release line, such as `3.9`.
     releases: BTreeMap<String, String>,
     /// The brokers' repository if it is cp-kafka, which then provides the default images.
-    #[serde(default)]
     confluent: Option<String>,
 }
 

@@ -43,7 +43,6 @@ pub struct Fleet {
     brokers: BTreeMap<NodeId, BrokerHost>,
     controllers: BTreeMap<NodeId, ControllerHost>,
     /// The controllers of a migration that was begun by hand, which keep their units like brokers.
-    #[serde(default)]
     adopted: BTreeMap<NodeId, BrokerHost>,
 }
 

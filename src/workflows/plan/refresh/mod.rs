@@ -62,7 +62,6 @@ pub(crate) fn refresh_plan(
     processes: ProcessReader<'_>,
 ) -> anyhow::Result<Refreshed> {
     let unlocked = Plan::load_for_refresh(directory)?;
-    super::hide_from_git(&unlocked.path);
     let journal = Journal::open(&unlocked)?;
     commit::complete(&unlocked)?;
     let mut plan = Plan::load(directory)?;

@@ -23,7 +23,6 @@ pub struct ReplicaRecord {
     topic_id: Option<String>,
     /// The partition's leader epoch; −1 before Kafka 2.1.
     pub(super) leader_epoch: LeaderEpoch,
-    #[serde(default)]
     pub(super) was_leader: bool,
     start: Offset,
     /// The exclusive end of its committed records up to that epoch.
@@ -32,7 +31,6 @@ pub struct ReplicaRecord {
     leader_start: Offset,
     retention: Retention,
     /// True if an application deletes the topic's records.
-    #[serde(default)]
     is_purged: bool,
     /// `None` for a tiered topic.
     retained: Option<Retained>,

@@ -319,7 +319,7 @@ fn listeners_have_their_advertised_and_bound_addresses() {
     }
 }
 
-/// Version 0.2.0 generated such files.
+/// The operator can edit the listener in this way.
 #[test]
 fn moved_controller_that_binds_its_host_binds_the_new_one() {
     let text = format!("{PLAIN}listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://b1:9092");

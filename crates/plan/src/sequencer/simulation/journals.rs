@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
-use crate::sequencer::{Ending, Entry, Goal, Options, Sequencer, position};
+use crate::sequencer::{Ending, Entry, Goal, Options, Sequencer, Timeline, position};
 use crate::{Manifest, Method, Plan};
 
 /// Returns a journal as a build without the steps that contain one of `ids` would have written it.
@@ -67,6 +67,19 @@ fn journals_of_releases_resume_and_reverse_after_any_entry() {
         }
         assert_eq!(position(&manifest, &journal).unwrap().next, None);
     }
+}
+
+/// No journal of a release has a revert.
+#[test]
+fn timeline_of_a_revert_has_a_second_outage_and_a_data_check() {
+    let mut driver = migrated(&Scenario::standard(Method::Offline));
+    driver.finish(REVERT);
+
+    let timeline = Timeline::new(&driver.cluster.manifest, &driver.journal).unwrap();
+
+    let have_ended = timeline.outages.iter().map(|it| it.duration_ms.is_some());
+    assert_eq!(have_ended.collect_vec(), [true, true]);
+    assert!(timeline.revert_verified.is_some());
 }
 
 #[test]

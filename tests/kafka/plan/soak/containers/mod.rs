@@ -84,7 +84,7 @@ fn assert_missing_image_is_rejected(host: &Host, target: &str) {
     }
 }
 
-/// Asserts that the hand-over fails with this `output`, and completes the migration without it, as version 0.2.0 did.
+/// Asserts that the hand-over fails with this `output`, and completes the migration without it.
 /// Then selects the `next_image`.
 fn abandon_hand_over(host: &Host, output: &[&str], next_image: &str) {
     let actual = host.kraft_bridge(&format!("{APPLY} --yes"), 1);
