@@ -12,6 +12,11 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "the broker may fail at a later start, such as after a reboot or once ZooKeeper is stopped",
         fix: "move what a start script prepares to ExecStartPre, and remove waits for ZooKeeper. Then run \
             `kraft-bridge plan --refresh PLAN`, or accept this blocker";
+    CodeFromBroker = "code-from-broker", Blocker(ByCode),
+        summary: "a broker has plugins, agents or JVM options that a controller outside its host or container does not get",
+        impact: "they can run any code, so a compromised broker would compromise the controller",
+        fix: "if you trust that broker, accept this code to give them to the controller. Otherwise, place the controller \
+            on a broker's host with --controller, or let it run without an agent or option";
     JarsNotMigrated = "jars-not-migrated", Warning,
         summary: "a broker's installation has jars that are not part of Apache Kafka, and that its settings do not name",
         impact: "the new release gets only the jars with a class that the settings name, so a plugin may lack a library",

@@ -1,5 +1,6 @@
 //! The settings, plugins, jars and command line of an Apache Kafka process.
 
+pub mod allowed;
 pub mod classes;
 pub mod command_line;
 pub mod jvm;
