@@ -4,11 +4,10 @@ use std::path::PathBuf;
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use kraft_bridge_config::View;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_plan::{Node, Plan, Program};
+use kraft_bridge_plan::{Plan, Program};
 use kraft_bridge_protocol::text::short_list;
-use kraft_bridge_rehearsal::{Installation, rehearse};
+use kraft_bridge_rehearsal::{Installation, node_plugins, rehearse};
 use kraft_bridge_site::containers;
 use kraft_bridge_site::containers::Deployment;
 use kraft_bridge_site::systemd::Fleet;
@@ -26,8 +25,8 @@ use crate::workflows::plan_check::check_plan;
 /// gets the old defaults. In a large cluster, one broker per distinct configuration is started.
 ///
 /// The nodes cannot reach the cluster's addresses or directories, and the cluster is not changed. Each node needs up
-/// to 1 GB of memory, and its key stores must be in the plan or on this host. JAVA_HOME, CLASSPATH and KAFKA_OPTS
-/// apply as in Kafka's scripts, except for agents and JMX.
+/// to 1 GB of memory, and its key stores must be in the plan, or on this host for a plan from --broker-config. JAVA_HOME and CLASSPATH apply as in
+/// Kafka's scripts. Of KAFKA_OPTS, the nodes get only known system properties, such as the JAAS file.
 ///
 /// Exit status: 0 if no check failed, 1 if one did or the plan has blockers, 2 if the rehearsal could not be run.
 #[derive(Debug, Args)]
@@ -39,7 +38,8 @@ pub(crate) struct Rehearse {
     /// Repeat it with Kafka 3.9 to load the controllers' plugins on that release too.
     #[arg(long, value_name = "DIR")]
     kafka_home: Vec<PathBuf>,
-    /// Run the plugins that `plan` has copied from the brokers' hosts on this host, as your user.
+    /// Run the plugins that `plan` has copied from the brokers' hosts on this host, as your user. Also passes on
+    /// the system properties in KAFKA_OPTS that a plugin may need.
     #[arg(long)]
     trust_plugins: bool,
     /// Skip the checks of the plan, which the calling kraft-bridge has run on the original.
@@ -52,23 +52,19 @@ impl Rehearse {
         let plan = self.plan.load()?;
         let (mut homes, mut unpacked) = (self.kafka_home, Vec::new());
         let fleet = Fleet::load(&plan)?;
-        let plugins = fleet
-            .iter()
-            .flat_map(|it| it.brokers().take(1))
-            .flat_map(|(_, it)| &it.plugins);
-        let plugins = short_list(plugins.map(|path| path.display()));
-        ensure!(
-            plugins.is_empty() || self.trust_plugins,
-            "the rehearsal would run copies of the brokers' plugins on this host: {plugins}; add \
-             --trust-plugins if you trust every user who can write them"
-        );
         if let Some(deployment) = Deployment::load(&plan)? {
             ensure!(
                 homes.is_empty(),
                 "this plan is rehearsed in its target image; remove --kafka-home"
             );
-            return rehearse_in_container(&plan, &deployment, out);
+            return rehearse_in_container(&plan, &deployment, self.trust_plugins, out);
         }
+        let plugins = short_list(node_plugins(&plan)?);
+        ensure!(
+            plugins.is_empty() || self.trust_plugins,
+            "the rehearsal would run copies of the brokers' plugins on this host: {plugins}; add \
+             --trust-plugins if you trust every user who can write them"
+        );
         if let Some(fleet) = fleet.as_ref().filter(|_| homes.is_empty()) {
             let bridge = plan.has_plugins_on_bridge().then_some(Program::KafkaBridge);
             for program in [Program::KafkaNew].into_iter().chain(bridge) {
@@ -88,20 +84,31 @@ impl Rehearse {
         if !self.checked && !is_clear(&plan, out)? {
             return Ok(Outcome::ProblemsFound);
         }
-        let view_of = |node: &Node| fleet.as_ref().map_or(View::LOCAL, |it| it.view_of(&plan, node));
-        let report = rehearse(&plan, &kafka, earlier.as_ref(), &view_of, &mut |check| {
-            if out.is_json() { Ok(()) } else { out.print(check) }
-        })?;
+        let report = rehearse(
+            &plan,
+            &kafka,
+            earlier.as_ref(),
+            self.trust_plugins,
+            &mut |check| {
+                if out.is_json() { Ok(()) } else { out.print(check) }
+            },
+        )?;
         out.print(&report)?;
         Ok(Outcome::from_success(report.is_success()))
     }
 }
 
-fn rehearse_in_container(plan: &Plan, deployment: &Deployment, out: &mut Output) -> anyhow::Result<Outcome> {
+fn rehearse_in_container(
+    plan: &Plan,
+    deployment: &Deployment,
+    trusts_plugins: bool,
+    out: &mut Output,
+) -> anyhow::Result<Outcome> {
     if !is_clear(plan, out)? {
         return Ok(Outcome::ProblemsFound);
     }
-    containers::rehearse::rehearse(&deployment.cluster(plan), out.is_json()).map(Outcome::from_success)
+    containers::rehearse::rehearse(&deployment.cluster(plan), trusts_plugins, out.is_json())
+        .map(Outcome::from_success)
 }
 
 /// Checks the plan, and prints the result if it has blockers.

@@ -138,7 +138,7 @@ impl ClientConfig {
             (Some(credentials), _) => credentials.principal().map_err(UnknownPrincipalError),
             (None, Some(identity)) => Err(UnknownPrincipalError(format!(
                 "the subject of the certificate in {}",
-                identity.path.display()
+                identity.file
             ))),
             (None, None) => Ok("User:ANONYMOUS".to_owned()),
         }
@@ -150,7 +150,7 @@ impl ClientConfig {
     ///
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn load(path: &Path, view: &View) -> Result<ClientConfig, ConfigError> {
-        ClientConfig::decode(&Properties::load(path, view)?)
+        ClientConfig::decode(&Properties::read(path)?.resolved_for_client(view))
     }
 
     /// Validates parsed properties. Keys unrelated to connections are ignored.

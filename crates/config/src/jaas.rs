@@ -15,15 +15,14 @@
 //! clients.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::str::Chars;
 
 use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::Secret;
 
 use crate::keys::SASL_JAAS_CONFIG;
-use crate::{SaslMechanism, View};
+use crate::{FileRef, SaslMechanism, View};
 
 /// The section that the ZooKeeper client reads by default.
 pub(super) const CLIENT_SECTION: &str = "Client";
@@ -55,25 +54,28 @@ pub enum JaasError {
 pub(super) struct Section {
     pub(super) name: String,
     pub(super) modules: Vec<LoginModule>,
+    /// The file and the section's name, for error messages.
+    pub(super) origin: String,
+    /// The view of the files that its modules name.
+    pub(super) view: View,
 }
 
-impl Section {
-    /// Returns the file and the section's name, for error messages.
-    pub(super) fn origin(&self, file: &Path) -> String {
-        format!("{}: section {}", file.display(), self.name)
-    }
-}
-
-/// Reads the first of the sections `names` that a JAAS file contains.
+/// Reads the first of the sections `names` that a JAAS file contains. `view` is that of the configuration that uses it.
 ///
 /// # Errors
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has none of these sections.
-pub(super) fn read_section(path: &Path, names: &[&str], view: &View) -> Result<Section, JaasError> {
-    let text = fs::read_to_string(view.path(path)).map_err(PathError::at(path))?;
-    section(&text, names).map_err(|problem| JaasError::Invalid {
-        path: path.to_owned(),
+pub(super) fn read_section(file: &FileRef, names: &[&str], view: &View) -> Result<Section, JaasError> {
+    let text = file.read_text()?;
+    let (name, modules) = section(&text, names).map_err(|problem| JaasError::Invalid {
+        path: file.to_string().into(),
         problem,
+    })?;
+    Ok(Section {
+        origin: format!("{file}: section {name}"),
+        view: view.of_jaas_file(&text),
+        name,
+        modules,
     })
 }
 
@@ -185,8 +187,8 @@ impl LoginModule {
     }
 }
 
-/// Returns the first of the sections `wanted` that the text contains.
-fn section(text: &str, wanted: &[&str]) -> Result<Section, String> {
+/// Returns the name and the login modules of the first of the sections `wanted` that the text contains.
+fn section(text: &str, wanted: &[&str]) -> Result<(String, Vec<LoginModule>), String> {
     let tokens = tokenize(text)?;
     let mut rest = &tokens[..];
     let mut sections = Vec::new();
@@ -201,10 +203,7 @@ fn section(text: &str, wanted: &[&str]) -> Result<Section, String> {
     let find = |wanted: &&str| sections.iter().find(|(name, _)| name == wanted);
     if let Some((name, body)) = wanted.iter().find_map(find) {
         let modules = split_modules(body).map(|module| login_module(module, name));
-        return Ok(Section {
-            name: (*name).to_owned(),
-            modules: modules.collect::<Result<_, _>>()?,
-        });
+        return Ok(((*name).to_owned(), modules.collect::<Result<_, _>>()?));
     }
     let names: Vec<&str> = sections.iter().map(|(name, _)| *name).collect();
     let wanted = wanted.join(" or ");
@@ -307,7 +306,7 @@ mod tests {
     use super::*;
 
     fn decode(text: &str) -> Result<DigestCredentials, String> {
-        digest_credentials(&section(text, &[CLIENT_SECTION])?.modules)
+        digest_credentials(&section(text, &[CLIENT_SECTION])?.1)
     }
 
     fn credentials(text: &str) -> (String, String) {
@@ -371,7 +370,7 @@ mod tests {
 
     #[test]
     fn error_names_the_file() {
-        let error = crate::zookeeper_credentials(Path::new("/no/such/jaas.conf"), &View::LOCAL).unwrap_err();
+        let error = crate::zookeeper_credentials("/no/such/jaas.conf".as_ref(), &View::LOCAL).unwrap_err();
         assert!(error.to_string().starts_with("/no/such/jaas.conf: "), "{error}");
     }
 

@@ -65,3 +65,6 @@ pub fn jaas_key(listener: &str, mechanism: &str) -> String {
     let mechanism = mechanism.to_lowercase();
     format!("{}{mechanism}.{SASL_JAAS_CONFIG}", listener_prefix(listener))
 }
+
+/// The system property that names the JAAS file.
+pub const JAAS_FILE: &str = "java.security.auth.login.config";

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+use crate::jaas::Section;
 use crate::kerberos::static_section;
 use crate::keys::{
     ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP,
@@ -101,7 +102,7 @@ pub fn jaas_file_credentials(
     listener: &str,
     mechanism: &str,
 ) -> Result<Secret<String>, String> {
-    let (origin, modules) = static_section(file, Some(listener))?;
+    let Section { origin, modules, .. } = static_section(file, Some(listener))?;
     let class = SaslMechanism::from_name(mechanism).map(SaslMechanism::login_module);
     let module = modules.iter().find(|module| class == Some(module.class.as_str()));
     let module = module.ok_or_else(|| format!("{origin} has no login module for {mechanism}"))?;

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
+use crate::jaas::Section;
 use crate::kerberos::{RULES, static_section};
 use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SASL_MECHANISM_CONTROLLER_PROTOCOL, SECURITY_PROTOCOL};
 use crate::listeners::protocol_name;
@@ -56,7 +57,7 @@ impl KafkaConfig {
     /// Returns the origin of a listener's section in the JVM's JAAS file, and whether it has a login module for
     /// `mechanism`. A custom module counts for every mechanism. `None` if no such section can be read.
     pub fn jaas_file_login(&self, listener: &str, mechanism: &str) -> Option<(String, bool)> {
-        let (origin, modules) = static_section(&self.properties, Some(listener)).ok()?;
+        let Section { origin, modules, .. } = static_section(&self.properties, Some(listener)).ok()?;
         let own = SaslMechanism::from_name(mechanism).map(SaslMechanism::login_module);
         let built_in = SaslMechanism::ALL.map(SaslMechanism::login_module);
         let mut classes = modules.iter().map(|module| module.class.as_str());
@@ -222,14 +223,14 @@ mod tests {
                 .unwrap()
         };
         let global = tls("");
-        assert_eq!(global.identity.unwrap().path, Path::new("/all.p12"));
+        assert_eq!(global.identity.unwrap().file.to_string(), "/all.p12");
         assert!(global.verify_host_name);
 
         let overridden = tls("listener.name.quorum.ssl.keystore.location=/own.p12\n\
                        listener.name.quorum.ssl.keystore.password=b\n\
                        listener.name.quorum.ssl.endpoint.identification.algorithm=");
         let identity = overridden.identity.unwrap();
-        assert_eq!(identity.path, Path::new("/own.p12"));
+        assert_eq!(identity.file.to_string(), "/own.p12");
         assert_eq!(identity.password.value, Some(Secret("b".to_owned())));
         assert_eq!(
             identity.password.key,

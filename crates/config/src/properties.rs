@@ -16,7 +16,8 @@ use crate::{ConfigError, SaslMechanism, View, environment, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
 pub(super) const UNRESOLVED_REFERENCE: &str = "kraft-bridge cannot resolve this config provider reference; export its variable or copy its file \
-     to this host. If the provider is a custom class, or the value differs between hosts, set the value directly";
+     to this host, unless the configuration was read from a node. If it was, or the provider is a custom class, or the \
+     value differs between hosts, set the value directly";
 
 /// Trims like Java's `String.trim`, which removes fewer characters than [`str::trim`].
 fn trimmed(value: &str) -> &str {
@@ -35,6 +36,8 @@ pub struct Properties {
     /// The JAAS file given on the command line, if any.
     jaas_file: Option<PathBuf>,
     view: View,
+    /// The views of the keys that the operator has written into a file that otherwise comes from a node.
+    key_views: BTreeMap<String, View>,
 }
 
 impl Properties {
@@ -44,16 +47,37 @@ impl Properties {
     ///
     /// [`ConfigError::Io`], or an error of [`Properties::decode`].
     pub fn load(path: &Path, view: &View) -> Result<Properties, ConfigError> {
-        let bytes = fs::read(path).map_err(PathError::at(path))?;
-        Ok(Properties::decode(path, &bytes)?.resolved(view))
+        Ok(Properties::read(path)?.resolved(view))
+    }
+
+    /// Reads a file without resolving anything.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Properties::load`].
+    pub fn read(path: &Path) -> Result<Properties, ConfigError> {
+        Properties::decode(path, &fs::read(path).map_err(PathError::at(path))?)
     }
 
     /// Returns a copy whose paths and hosts are those of `view`, with the config provider references resolved there.
     #[must_use]
     pub fn resolved(&self, view: &View) -> Properties {
+        self.resolved_in(view.clone(), BTreeMap::new())
+    }
+
+    /// Like [`Properties::resolved`], for the file of a client. Its settings from the
+    /// [`OperatorFiles`](crate::OperatorFiles) are resolved on this host.
+    #[must_use]
+    pub fn resolved_for_client(&self, view: &View) -> Properties {
+        let (view, key_views) = view.of_client(&self.values);
+        self.resolved_in(view, key_views)
+    }
+
+    fn resolved_in(&self, view: View, key_views: BTreeMap<String, View>) -> Properties {
         Properties {
-            values: providers::resolve(&self.values, view),
-            view: view.clone(),
+            values: providers::resolve(&self.values, |key| key_views.get(key).unwrap_or(&view)),
+            view,
+            key_views,
             ..self.clone()
         }
     }
@@ -132,9 +156,14 @@ impl Properties {
         prefix.map_or("", String::as_str)
     }
 
-    /// Returns the view that was passed to [`Properties::resolved`]; before that, this host.
+    /// Returns the view that was passed to [`Properties::resolved`]; before that, one without files.
     pub fn view(&self) -> &View {
         &self.view
+    }
+
+    /// Returns the view of the names in the value of `key`.
+    pub(crate) fn view_of(&self, key: &str) -> &View {
+        self.key_views.get(key).unwrap_or(&self.view)
     }
 
     /// Returns the path of the file.
@@ -282,7 +311,7 @@ impl Properties {
     pub(crate) fn nested(&self, key: &str, values: BTreeMap<String, String>) -> Properties {
         Properties {
             path: self.origin(key).into(),
-            view: self.view.clone(),
+            view: self.view_of(key).clone(),
             values,
             ..Properties::default()
         }

@@ -11,13 +11,15 @@
 //! Source: KIP-297, KIP-421; `ConfigTransformer` of Kafka 3.9.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use kraft_bridge_protocol::properties;
 
 use crate::View;
 use crate::keys::CONFIG_PROVIDERS;
+
+/// The total size of the files and variables that the references of one configuration can read.
+const READ_BYTES_MAX: usize = 64 << 20;
 
 /// The class of a config provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,12 +34,18 @@ pub enum Provider {
     Custom,
 }
 
-/// Returns `values` with all resolvable references substituted.
-pub(super) fn resolve(values: &BTreeMap<String, String>, view: &View) -> BTreeMap<String, String> {
-    let providers = providers(values);
-    let resolved = values
-        .iter()
-        .map(|(key, text)| (key.clone(), substitute(text, &providers, view)));
+/// Returns `values` with all references substituted that can be resolved in the view of their key.
+pub(super) fn resolve<'a>(
+    values: &BTreeMap<String, String>,
+    view_of: impl Fn(&str) -> &'a View,
+) -> BTreeMap<String, String> {
+    let (providers, mut budget) = (providers(values), READ_BYTES_MAX);
+    let resolved = values.iter().map(|(key, text)| {
+        (
+            key.clone(),
+            substitute(text, &providers, view_of(key), &mut budget),
+        )
+    });
     resolved.collect()
 }
 
@@ -72,8 +80,8 @@ pub fn has_reference(value: &str) -> bool {
     references(value).next().is_some()
 }
 
-/// Substitutes every resolvable reference in `text`.
-fn substitute(text: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> String {
+/// Substitutes every resolvable reference in `text`, until the `budget` of bytes to read is used up.
+fn substitute(text: &str, providers: &BTreeMap<&str, Provider>, view: &View, budget: &mut usize) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
@@ -81,7 +89,7 @@ fn substitute(text: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> 
             break;
         };
         out.push_str(before);
-        match lookup(variable, providers, view) {
+        match lookup(variable, providers, view, budget) {
             Some(value) => out.push_str(&value),
             None => out.extend(["${", variable, "}"]),
         }
@@ -92,19 +100,29 @@ fn substitute(text: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> 
 }
 
 /// Resolves `provider:path:key` or `provider:key`.
-fn lookup(variable: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> Option<String> {
-    let (name, rest) = variable.split_once(':')?;
-    match (providers.get(name)?, rest.split_once(':')) {
-        (Provider::File, Some((path, key))) => read_property(Path::new(path), key, view),
-        (Provider::Directory, Some((path, file))) => read_text(&Path::new(path).join(file), view),
-        (Provider::Environment, None) => view.variable(rest),
-        _ => None,
+fn lookup(
+    variable: &str,
+    providers: &BTreeMap<&str, Provider>,
+    view: &View,
+    budget: &mut usize,
+) -> Option<String> {
+    let (name, rest) = variable.split_once(':').filter(|_| *budget > 0)?;
+    let (text, key) = match (providers.get(name)?, rest.split_once(':')) {
+        (Provider::File, Some((path, key))) => (read_text(Path::new(path), view)?, Some(key)),
+        (Provider::Directory, Some((path, file))) => (read_text(&Path::new(path).join(file), view)?, None),
+        (Provider::Environment, None) => (view.variable(rest)?, None),
+        _ => return None,
+    };
+    *budget = budget.saturating_sub(text.len());
+    match key {
+        Some(key) => property(&text, key),
+        None => Some(text),
     }
 }
 
-fn read_property(path: &Path, key: &str, view: &View) -> Option<String> {
+fn property(text: &str, key: &str) -> Option<String> {
     // Unlike Kafka's other properties files, these are UTF-8.
-    let escaped: String = read_text(path, view)?
+    let escaped: String = text
         .chars()
         .map(|char| {
             if char.is_ascii() {
@@ -120,13 +138,15 @@ fn read_property(path: &Path, key: &str, view: &View) -> Option<String> {
 /// Returns `None` if the file cannot be read. A broker's configuration is useful without its secrets, which
 /// may be on another host.
 fn read_text(path: &Path, view: &View) -> Option<String> {
-    let read = fs::read_to_string(view.path(path));
-    read.inspect_err(|error| tracing::info!(path = %path.display(), %error, "Failed to read config provider file; leaving its references unresolved"))
+    let read = view.file(path).read_text();
+    read.inspect_err(|error| tracing::info!(%error, "Failed to read config provider file; leaving its references unresolved"))
         .ok()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     const CLASSES: &str = "org.apache.kafka.common.config.provider";
@@ -145,7 +165,8 @@ mod tests {
                 format!("{CLASSES}.{class}ConfigProvider"),
             );
         }
-        resolve(&values, &View::LOCAL).remove("key").unwrap()
+        let view = View::LOCAL;
+        resolve(&values, |_| &view).remove("key").unwrap()
     }
 
     #[test]
@@ -167,6 +188,13 @@ mod tests {
         ] {
             assert_eq!(resolved(&value), expected, "{value}");
         }
+    }
+
+    #[test]
+    fn references_stay_unresolved_once_the_budget_is_used() {
+        let providers = BTreeMap::from([("env", Provider::Environment)]);
+        let text = substitute("${env:PATH} ${env:PATH}", &providers, &View::LOCAL, &mut 1);
+        assert_eq!(text, std::env::var("PATH").unwrap() + " ${env:PATH}");
     }
 
     #[test]

@@ -17,21 +17,22 @@ pub enum ZookeeperCredentials {
     Kerberos(KerberosCredentials),
 }
 
-/// Reads the ZooKeeper credentials from the `Client` section of a JAAS file.
+/// Reads the ZooKeeper credentials from the `Client` section of a JAAS file on this host. `view` has the files that it
+/// names.
 ///
 /// # Errors
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has no `Client` section with credentials that this
 /// build supports.
 pub fn zookeeper_credentials(path: &Path, view: &View) -> Result<ZookeeperCredentials, JaasError> {
-    let section = read_section(path, &[CLIENT_SECTION], view)?;
+    let section = read_section(&View::LOCAL.file(path), &[CLIENT_SECTION], view)?;
     let credentials = match section
         .modules
         .iter()
         .find(|module| KerberosLogin::is_module(module))
     {
-        Some(module) => KerberosLogin::decode(module, &section.origin(path), view)
-            .map(kerberos)
+        Some(module) => KerberosLogin::decode(module, &section.origin, &section.view)
+            .map(|login| kerberos(login, [view, &section.view]))
             .map_err(|problem| format!("section {CLIENT_SECTION}: {problem}")),
         None => digest_credentials(&section.modules).map(ZookeeperCredentials::Digest),
     };
@@ -46,13 +47,20 @@ pub fn zookeeper_credentials(path: &Path, view: &View) -> Result<ZookeeperCreden
 /// # Errors
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has no `KafkaServer` section either.
-pub fn has_zookeeper_credentials(path: &Path, view: &View) -> Result<bool, JaasError> {
-    Ok(read_section(path, &[CLIENT_SECTION, "KafkaServer"], view)?.name == CLIENT_SECTION)
+pub fn has_zookeeper_credentials(path: &Path) -> Result<bool, JaasError> {
+    let section = read_section(
+        &View::LOCAL.file(path),
+        &[CLIENT_SECTION, "KafkaServer"],
+        &View::default(),
+    )?;
+    Ok(section.name == CLIENT_SECTION)
 }
 
-fn kerberos(login: KerberosLogin) -> ZookeeperCredentials {
+fn kerberos(login: KerberosLogin, views: [&View; 2]) -> ZookeeperCredentials {
     // Despite its name, the property is the first component of the servers' principals.
-    let service_name = login.view.system_property("zookeeper.sasl.client.username");
+    let service_name = views
+        .iter()
+        .find_map(|view| view.system_property("zookeeper.sasl.client.username"));
     ZookeeperCredentials::Kerberos(KerberosCredentials {
         login,
         service_name: service_name.unwrap_or_else(|| "zookeeper".to_owned()),

@@ -79,11 +79,8 @@ impl Cause {
         match (self, &login.source) {
             (Cause::UnknownClient, _) => "check principal, and that its account is enabled".to_owned(),
             (Cause::UnknownService, _) => "check the realm in principal".to_owned(),
-            (Cause::WrongKey, CredentialSource::Keytab { path, principal }) => {
-                format!(
-                    "check that keyTab {} has the current key of {principal}",
-                    path.display()
-                )
+            (Cause::WrongKey, CredentialSource::Keytab { file, principal }) => {
+                format!("check that keyTab {file} has the current key of {principal}")
             }
             (Cause::WrongKey | Cause::Expired, CredentialSource::TicketCache { .. }) => {
                 "run kinit again, or replace useTicketCache with useKeyTab".to_owned()

@@ -8,8 +8,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use kraft_bridge_config::View;
 use kraft_bridge_config::kerberos::{CredentialSource, KerberosLogin, Keytab, Principal};
+use kraft_bridge_config::{FileRef, View};
 use libgssapi::credential::{Cred, CredUsage};
 use libgssapi::name::Name;
 use libgssapi::oid::{GSS_MECH_KRB5, GSS_NT_KRB5_PRINCIPAL, OidSet};
@@ -30,7 +30,7 @@ pub(crate) struct Store {
     directory: PathBuf,
     _cleanup: Child,
     /// The entries of each configured keytab and principal.
-    keys: BTreeMap<(PathBuf, Principal), Vec<u8>>,
+    keys: BTreeMap<(FileRef, Principal), Vec<u8>>,
     /// The anonymous file with all of `keys`.
     keytab: Option<File>,
     /// The owner of each ticket cache, and the contents that it was last given.
@@ -44,24 +44,27 @@ pub(crate) struct Store {
 /// Returns the problem and its fix if the file is unreadable or belongs to another principal.
 pub(crate) fn load(login: &KerberosLogin) -> Result<Principal, String> {
     match &login.source {
-        CredentialSource::Keytab { path, principal } => {
-            let (principal, entries) = read_keytab(path, &with_realm(principal)?, &login.view)?;
-            with_store(|store| store.set_keys(path, &principal, entries))?;
+        CredentialSource::Keytab { file, principal } => {
+            let (principal, entries) = read_keytab(file, &with_realm(principal)?)?;
+            with_store(|store| store.set_keys(file, &principal, entries))?;
             Ok(principal)
         }
-        CredentialSource::TicketCache { path, principal } => {
-            let path = path.clone().unwrap_or_else(user_ticket_cache);
+        CredentialSource::TicketCache { file, principal } => {
+            let file = file
+                .clone()
+                .unwrap_or_else(|| View::LOCAL.file(user_ticket_cache()));
             let expected = principal.as_deref().map(with_realm).transpose()?;
-            let (principal, contents) = read_ticket_cache(&path, expected.as_deref(), &login.view)?;
+            let (principal, contents) = read_ticket_cache(&file, expected.as_deref())?;
             with_store(|store| store.set_cache(&principal, contents))?;
             Ok(principal)
         }
     }
 }
 
-fn read_keytab(path: &Path, name: &str, view: &View) -> Result<(Principal, Vec<u8>), String> {
-    let file = path.display();
-    let bytes = fs::read(view.path(path)).map_err(|error| format!("cannot read keyTab {file}: {error}"))?;
+fn read_keytab(file: &FileRef, name: &str) -> Result<(Principal, Vec<u8>), String> {
+    let bytes = file
+        .read()
+        .map_err(|error| format!("cannot read keyTab {error}"))?;
     let keytab = Keytab::decode(&bytes).ok_or_else(|| format!("keyTab {file} is not a valid keytab"))?;
     let Some(principal) = keytab
         .principals()
@@ -76,15 +79,11 @@ fn read_keytab(path: &Path, name: &str, view: &View) -> Result<(Principal, Vec<u
     Ok((principal.clone(), keytab.entries(principal)))
 }
 
-fn read_ticket_cache(
-    path: &Path,
-    expected: Option<&str>,
-    view: &View,
-) -> Result<(Principal, Vec<u8>), String> {
-    let file = path.display();
+fn read_ticket_cache(file: &FileRef, expected: Option<&str>) -> Result<(Principal, Vec<u8>), String> {
     let fix = "run `kinit -c FILE:PATH` and set ticketCache to that path, or use a keytab";
-    let bytes = fs::read(view.path(path))
-        .map_err(|error| format!("cannot read ticket cache {file}: {error}; {fix}"))?;
+    let bytes = file
+        .read()
+        .map_err(|error| format!("cannot read ticket cache {error}; {fix}"))?;
     match (Principal::from_ticket_cache(&bytes), expected) {
         (None, _) => Err(format!("{file} is not a valid ticket cache; {fix}")),
         (Some(owner), Some(expected)) if owner.to_string() != expected => Err(format!(
@@ -162,10 +161,10 @@ impl Store {
         }
     }
 
-    fn set_keys(&mut self, path: &Path, principal: &Principal, entries: Vec<u8>) -> io::Result<()> {
+    fn set_keys(&mut self, source: &FileRef, principal: &Principal, entries: Vec<u8>) -> io::Result<()> {
         // With a cache in place, the library uses it instead of creating one with a random name.
         self.set_cache(principal, principal.empty_ticket_cache())?;
-        let (key, link) = ((path.to_owned(), principal.clone()), self.directory.join(KEYTAB));
+        let (key, link) = ((source.clone(), principal.clone()), self.directory.join(KEYTAB));
         if self.keys.get(&key) == Some(&entries) && link.exists() {
             return Ok(());
         }

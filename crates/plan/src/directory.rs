@@ -7,6 +7,7 @@
 //! broker-client.properties       how kraft-bridge connects to the brokers
 //! controller-client.properties   how kraft-bridge connects to the controllers
 //! zookeeper-jaas.conf            how it authenticates to ZooKeeper, if that is required
+//! .operator.json                 for hosts and containers: the settings in those three files that the operator has passed
 //! runbook.md, alerts.yml         for the operator and for Prometheus
 //! warnings.json                  the warnings that only `plan` can find, for the confirmation
 //! clients.json                   the sources of the brokers' metrics, and the clients that they have shown
@@ -21,7 +22,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use itertools::Itertools;
-use kraft_bridge_config::{Properties, View};
+use kraft_bridge_config::{ConfigError, OperatorFiles, Properties, View};
+use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
@@ -36,7 +39,8 @@ pub struct Plan {
     pub path: PathBuf,
     /// The content of `plan.json`.
     pub manifest: Manifest,
-    /// The nodes' files and network. For containers, every connection fails until the plan is attached to them.
+    /// The files of the first broker, and the nodes' network. A plan for hosts or containers has no files until it is
+    /// attached to them, and every connection to containers fails until then.
     pub view: View,
 }
 
@@ -67,8 +71,6 @@ pub enum PlanError {
 impl Plan {
     /// Name of the manifest.
     pub const MANIFEST: &'static str = "plan.json";
-    /// Name of the root of [`Plan::view`] in [`Plan::containers`].
-    pub const VIEW: &'static str = "view";
 
     /// Reads the manifest of the plan in `directory`.
     ///
@@ -134,9 +136,31 @@ impl Plan {
         };
         if plan.has_containers() {
             plan.manifest.can_hand_over = true;
-            plan.view = View::container(vec![plan.containers().join(Plan::VIEW)], Default::default());
+            plan.view = View::disconnected();
+        } else if plan.has_hosts() {
+            plan.view = View::default();
         }
         Ok(plan)
+    }
+
+    /// Returns the view of a node's files. A controller without copies of its own has those of a broker on its host, or
+    /// else those of the first broker.
+    pub fn view_of(&self, node: &Node) -> View {
+        let neighbors = self.manifest.brokers().filter(|broker| broker.host == node.host);
+        let mut views = [node]
+            .into_iter()
+            .chain(neighbors)
+            .filter_map(|other| self.view.of_node(other.id));
+        views.next().unwrap_or_else(|| self.view.clone())
+    }
+
+    /// Reads one of a node's configuration files, and resolves it in the node's view.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if the file is unreadable or malformed.
+    pub fn load_config(&self, node: &Node, stage: Stage) -> Result<Properties, ConfigError> {
+        Properties::load(&self.config(node, stage), &self.view_of(node))
     }
 
     /// Returns the path of one of a node's configuration files.
@@ -180,10 +204,11 @@ impl Plan {
     /// Lists the brokers' password encoder secrets that this host can resolve. Skips an invalid file, which the checks
     /// of the plan report.
     pub fn encoder_secrets(&self) -> Properties {
-        encoder_secrets::list(self.manifest.brokers().filter_map(|node| {
-            let file = Properties::load(&self.config(node, Stage::Original), &self.view);
-            Some((node.id, file.ok()?))
-        }))
+        encoder_secrets::list(
+            self.manifest
+                .brokers()
+                .filter_map(|node| Some((node.id, self.load_config(node, Stage::Original).ok()?))),
+        )
     }
 
     /// Returns the path of the client properties for the brokers' inter-broker listener.
@@ -204,6 +229,45 @@ impl Plan {
     /// Returns that path if the file exists.
     pub fn existing_zookeeper_jaas(&self) -> Option<PathBuf> {
         Some(self.zookeeper_jaas()).filter(|file| file.exists())
+    }
+
+    /// Returns the path of the plan's [`OperatorFiles`].
+    fn operator_files_path(&self) -> PathBuf {
+        self.path.join(".operator.json")
+    }
+
+    /// Reads the files that the operator has passed for a plan for hosts or containers.
+    ///
+    /// # Errors
+    ///
+    /// [`PlanError`] if they cannot be read.
+    pub fn operator_files(&self) -> Result<OperatorFiles, PlanError> {
+        let path = self.operator_files_path();
+        let content = if_exists(fs::read(&path)).map_err(|source| PlanError::Io {
+            path: path.clone(),
+            source,
+        })?;
+        match content {
+            Some(content) => serde_json::from_slice(&content).map_err(|error| PlanError::Invalid {
+                path,
+                problem: error.to_string(),
+            }),
+            // The checks of the plan report an invalid client file.
+            None => Ok(OperatorFiles::of_version_0_3(
+                &self.broker_client(),
+                &self.zookeeper_jaas(),
+            )),
+        }
+    }
+
+    /// Records the files that the operator has passed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the record cannot be written.
+    pub fn save_operator_files(&self, files: &OperatorFiles) -> Result<(), FileError> {
+        let content = serde_json::to_vec_pretty(files).expect("it has only strings");
+        replace_with_mode(&self.operator_files_path(), &content, FILE_MODE)
     }
 
     /// Returns the path of the warnings about the inputs of `plan`, which the generated files do not show.

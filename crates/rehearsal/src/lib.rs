@@ -10,6 +10,7 @@
 
 mod checks;
 mod client;
+mod copies;
 mod inspector;
 mod java;
 mod metadata;
@@ -24,21 +25,22 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::process::Command;
 
 use anyhow::{Context, bail};
-use kraft_bridge_config::{KafkaConfig, View};
+use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_observe::source::{CapturedCluster, Source};
-use kraft_bridge_plan::{Method, Node, Plan};
+use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_terminal::signal::interruption;
 
 use self::checks::{Cluster, Probes};
+pub use self::copies::node_plugins;
 pub use self::java::Installation;
 pub use self::report::{Check, Report};
 use self::sandbox::{Sandbox, SandboxNode};
 use self::scratch::Scratch;
 
 /// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
-/// runtime. `view_of` returns the place of each node's stores. The controllers' plugins are also loaded on the
-/// `earlier` release.
+/// runtime. The controllers' plugins are also loaded on the `earlier` release. If the operator `trusts_plugins`, the
+/// nodes also get the system properties that only a plugin can know.
 ///
 /// # Errors
 ///
@@ -47,12 +49,12 @@ pub fn rehearse(
     plan: &Plan,
     kafka: &Installation,
     earlier: Option<&Installation>,
-    view_of: &dyn Fn(&Node) -> View,
+    trusts_plugins: bool,
     on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
 ) -> anyhow::Result<Report> {
     let mut captured = Source::for_plan(plan).read()?;
-    let mut omitted = unrehearsed_steps(plan, earlier, view_of);
-    let all = nodes::load(plan, &mut captured.cluster, view_of)?;
+    let mut omitted = unrehearsed_steps(plan, earlier);
+    let all = nodes::load(plan, &mut captured.cluster)?;
     let started = nodes::select(&all, &mut omitted);
     started.iter().try_for_each(|node| node.require_stores())?;
     omitted.extend(metadata::limit_partitions(&mut captured.cluster));
@@ -68,9 +70,14 @@ pub fn rehearse(
     let scratch = Scratch::create(&plan.path)?;
     let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;
     let sandbox = sandbox.with_local_name(&local_name()?);
-    let variable = |name| nodes::with_copies(&plan.view.variable(name).unwrap_or_default(), &plan.view);
-    let options = sandbox.jvm_options(&variable("KAFKA_OPTS"), &mut omitted);
-    let nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
+    let options = sandbox.jvm_options(&plan.view, trusts_plugins, &mut omitted);
+    let mut nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
+    if !plan.view.is_local() {
+        let files = nodes.iter_mut().map(|node| &mut node.settings);
+        files
+            .chain(captured.cluster.broker_configs.values_mut())
+            .for_each(copies::remove_local_providers);
+    }
     sandbox.guard(&nodes, &captured.cluster, &options)?;
     write_nodes(plan, &scratch, &nodes, &captured)?;
     let launcher = |it: &Installation| {
@@ -78,7 +85,7 @@ pub fn rehearse(
             &scratch,
             &sandbox.hosts_file(),
             options.clone(),
-            variable("CLASSPATH").into(),
+            copies::class_path(&plan.view).into(),
         )
     };
 
@@ -112,13 +119,10 @@ pub fn rehearse(
 }
 
 /// Returns the parts of the plan that no rehearsal covers.
-fn unrehearsed_steps(
-    plan: &Plan,
-    earlier: Option<&Installation>,
-    view_of: &dyn Fn(&Node) -> View,
-) -> BTreeSet<String> {
+fn unrehearsed_steps(plan: &Plan, earlier: Option<&Installation>) -> BTreeSet<String> {
     let manifest = &plan.manifest;
-    let has_own_class_path = |node| view_of(node).variable("CLASSPATH") != plan.view.variable("CLASSPATH");
+    let has_own_class_path =
+        |node| plan.view_of(node).variable("CLASSPATH") != plan.view.variable("CLASSPATH");
     let steps = [
         (
             manifest.nodes.iter().any(has_own_class_path),
@@ -153,7 +157,7 @@ fn write_nodes(
         let file = scratch.config(node.planned.id());
         std::fs::write(&file, nodes::encode(&node.settings))
             .with_context(|| format!("cannot write {}", file.display()))?;
-        configs.push(KafkaConfig::load(&file)?);
+        configs.push(KafkaConfig::decode(Properties::read(&file)?)?);
     }
     metadata::format(&plan.manifest, &configs, captured)
 }

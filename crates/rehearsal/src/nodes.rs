@@ -7,13 +7,14 @@ use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_config::providers::{Provider, references};
-use kraft_bridge_config::{KafkaConfig, Properties, View};
+use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_node::kafka::references::relocate;
 pub(super) use kraft_bridge_node::kafka::{Settings, encode, is_kafka_key, is_store};
-use kraft_bridge_plan::{Node, Plan, Stage};
+use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
+
+use crate::copies::relocate_settings;
 
 /// Up to this many brokers, all are started.
 const SMALL_CLUSTER: usize = 3;
@@ -60,8 +61,13 @@ impl PlannedNode {
 
     /// Returns the configuration in effect.
     pub(super) fn effective_config(&self) -> anyhow::Result<KafkaConfig> {
-        let properties = Properties::decode(self.file(), encode(&self.effective()).as_bytes())?;
-        Ok(KafkaConfig::decode(properties)?)
+        let dynamic = self
+            .dynamic
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.as_str()));
+        Ok(KafkaConfig::decode(
+            self.config.properties.with_overrides(dynamic),
+        )?)
     }
 
     /// Returns the SASL listeners that the node opens or connects to.
@@ -80,9 +86,13 @@ impl PlannedNode {
         let is_missing =
             |(key, value): &(&str, &str)| key.contains("ssl.") && references(value).any(is_built_in);
         if let Some((key, _)) = file.with_prefix("").find(is_missing) {
+            let fix = if file.view().is_local() {
+                "export the variable or copy the file that it refers to"
+            } else {
+                "provide the variable or the file on the broker, and run `kraft-bridge plan --refresh`"
+            };
             bail!(
-                "{}: {key}: its config provider has no value on this host, so node {} cannot be started; export the \
-                 variable or copy the file that it refers to",
+                "{}: {key}: its config provider has no value on this host, so node {} cannot be started; {fix}",
                 self.file().display(),
                 self.id()
             );
@@ -135,21 +145,16 @@ pub(super) fn settings(properties: &Properties) -> Settings {
 /// # Errors
 ///
 /// Fails if a file is unreadable or invalid.
-pub(super) fn load(
-    plan: &Plan,
-    cluster: &mut LegacyCluster,
-    view_of: &dyn Fn(&Node) -> View,
-) -> anyhow::Result<Vec<PlannedNode>> {
+pub(super) fn load(plan: &Plan, cluster: &mut LegacyCluster) -> anyhow::Result<Vec<PlannedNode>> {
+    if let Some(defaults) = cluster.broker_configs.get_mut(&None) {
+        relocate_settings(defaults, &plan.view);
+    }
     let nodes = plan.manifest.nodes.iter().map(|node| {
-        let view = view_of(node);
-        let file = Properties::load(&plan.config(node, Stage::Final), &view)?;
+        let file = plan.load_config(node, Stage::Final)?;
         let mut values = settings(&file);
-        let own = cluster.broker_configs.get_mut(&Some(node.id));
-        for value in values
-            .values_mut()
-            .chain(own.into_iter().flat_map(|it| it.values_mut()))
-        {
-            *value = with_copies(value, &view);
+        relocate_settings(&mut values, file.view());
+        if let Some(own) = cluster.broker_configs.get_mut(&Some(node.id)) {
+            relocate_settings(own, file.view());
         }
         let moved = values.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let scopes = [None, Some(node.id)]
@@ -165,14 +170,6 @@ pub(super) fn load(
         })
     });
     nodes.collect()
-}
-
-/// Replaces the files and the wildcards of a class path in a value with their copies.
-pub(super) fn with_copies(value: &str, view: &View) -> String {
-    relocate(value, |path| match path.parent() {
-        Some(directory) if path.ends_with("*") => Some(view.path(directory).join("*")),
-        _ => Some(view.path(path)).filter(|copy| copy.is_file()),
-    })
 }
 
 /// Returns the nodes to start: all controllers, and in a large cluster one broker per distinct configuration. Adds

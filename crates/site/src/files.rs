@@ -3,14 +3,16 @@
 use std::fs::{self, DirBuilder};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_config::{NodeCopies, below};
 use kraft_bridge_files::atomic_file::{FileError, if_exists, parent, replace_with_mode, sync_parent};
 use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_node::kafka::variables::Variables;
 use kraft_bridge_observe::journal::open_for_append;
 use kraft_bridge_plan::{Node, Plan};
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::{NodeId, Secret};
 
 /// Returns the directory with the output of hooks, tasks and checks.
 pub fn logs(plan: &Plan) -> PathBuf {
@@ -62,20 +64,16 @@ pub(crate) fn append(log: &Path, text: &str) -> anyhow::Result<()> {
 
 /// Returns the path of the copy of a file that a broker names.
 pub fn copy_of(directory: &Path, broker: NodeId, path: &Path) -> PathBuf {
-    below(directory.join(format!("brokers/{broker}")), path)
+    below(&directory.join(format!("brokers/{broker}")), path)
 }
 
-/// Resolves `path` as if `root` were the root directory.
-pub(crate) fn below(root: PathBuf, path: &Path) -> PathBuf {
-    let mut relative = PathBuf::new();
-    for component in path.components() {
-        match component {
-            Component::Normal(name) => relative.push(name),
-            Component::ParentDir => _ = relative.pop(),
-            _ => {}
-        }
+/// Returns the copies of a broker's files in `directory`, with its `variables`.
+pub(crate) fn copies(directory: &Path, broker: NodeId, variables: Variables) -> NodeCopies {
+    NodeCopies {
+        id: broker,
+        root: copy_of(directory, broker, "/".as_ref()),
+        variables: Secret(variables),
     }
-    root.join(relative)
 }
 
 /// Writes a private file unless it has this content. Returns true if it was written.

@@ -15,7 +15,7 @@ use kraft_bridge_protocol::NodeId;
 pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
     let mut directories = Vec::new();
     for broker in plan.manifest.brokers() {
-        let file = Properties::load(&plan.config(broker, Stage::Final), &plan.view)?;
+        let file = plan.load_config(broker, Stage::Final)?;
         directories.extend(log_dirs(&file)?);
     }
     let hosts = local_hosts(plan);

@@ -201,7 +201,7 @@ mod tests {
 
     fn decode(text: &str, role: ZkClientRole) -> Result<ConnectOptions, ConfigError> {
         let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
-        connect_options(&properties, role)
+        connect_options(&properties.resolved(&kraft_bridge_config::View::LOCAL), role)
     }
 
     fn tls(extra: &str) -> Result<ClientTls, ConfigError> {

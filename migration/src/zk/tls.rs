@@ -60,7 +60,7 @@ pub(crate) fn client_options(tls: &ClientTls) -> Result<zookeeper_client::TlsOpt
                 .first()
                 .and_then(|leaf| CertificateProblem::of_version(leaf))
             {
-                let fix = problem.fix(identity.path.to_str(), None);
+                let fix = problem.fix(Some(&identity.file.to_string()), None);
                 return Err(unusable(
                     identity,
                     format!("{problem} for ZooKeeper; {fix}. {OFFLINE_ALTERNATIVE}"),

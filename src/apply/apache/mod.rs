@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kraft_bridge_admin::BrokerClient;
-use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_health::Phase;
 use kraft_bridge_migration::diff::Kind;
@@ -125,7 +125,8 @@ fn takeover_file(plan: &Plan, extension: &str) -> PathBuf {
 /// Sends a control request without effect to the brokers in migration mode, with a controller's credentials.
 fn probe_brokers(plan: &Plan, controller: &Node) -> anyhow::Result<Vec<Finding>> {
     let file = plan.config(controller, Stage::Migration);
-    let (listener, config) = KafkaConfig::decode(Properties::load(&file, &plan.view)?)?.broker_client()?;
+    let (listener, config) =
+        KafkaConfig::decode(plan.load_config(controller, Stage::Migration)?)?.broker_client()?;
     let (mut client, mut findings) = (BrokerClient::new(&config)?, Vec::new());
     for probe in broker_probes(read_log(plan)?.wanted().replay.image(), &listener, controller.id)? {
         let (broker, AnyRequest::UpdateMetadata(request)) = (probe.broker, probe.request) else {

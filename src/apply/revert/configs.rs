@@ -38,7 +38,11 @@ impl Revert<'_> {
         let (plan, stage) = (self.plan, self.stage());
         for node in plan.manifest.brokers().filter(|_| stage != Stage::Original) {
             let (original, path) = (plan.config(node, Stage::Original), plan.config(node, stage));
-            let file = BrokerFile::load(&original, plan.existing_zookeeper_jaas().as_deref(), &plan.view)?;
+            let file = BrokerFile::load(
+                &original,
+                plan.existing_zookeeper_jaas().as_deref(),
+                &plan.view_of(node),
+            )?;
             let content = revert_config(&file, &plan.manifest, self.release)?.to_bytes();
             match if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))? {
                 None => atomic_file::write_new(&path, &content)?,
@@ -67,7 +71,7 @@ impl Revert<'_> {
     pub(in crate::apply) fn check_configs(&self) -> anyhow::Result<()> {
         for node in self.plan.manifest.brokers() {
             let (path, copy) = (self.plan.config(node, self.stage()), self.copy(node));
-            let load = |file| Properties::load(file, &self.plan.view);
+            let load = |file| Properties::load(file, &self.plan.view_of(node));
             if let Some(key) = changed_key(&load(&copy)?, &load(&path)?) {
                 bail!(
                     "{}: {key} has changed since the data was written for it; restore the value in {}",

@@ -178,8 +178,8 @@ pub(super) fn adopt(request: &PlanRequest, begun: Begun<'_>) -> anyhow::Result<(
     let mut origin = origin(request, &quorum, zookeeper);
     let mut generated = adoption.generate(&cluster, &options, &origin)?;
     let for_brokers = match &request.command_config {
-        Some(file) => Properties::load(file, view)?,
-        None => generated.broker_client.values().resolved(view),
+        Some(file) => Properties::read(file)?.resolved_for_client(view),
+        None => generated.broker_client.values().resolved_for_client(view),
     };
     let brokers = generated
         .manifest

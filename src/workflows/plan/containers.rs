@@ -35,7 +35,7 @@ pub(super) fn create(
     let staged = temporary.path().join("containers");
     deployment.save(&staged, &inspected)?;
     let gateway = deployment.gateway(&staged, request.options.release)?;
-    request.view = deployment.view(&staged, &gateway);
+    request.view = deployment.view(&staged, request.operator_files()?, &gateway);
 
     let from = staged.to_string_lossy();
     let in_container = || jaas_of(&staged, inspected.first()?);
@@ -47,8 +47,8 @@ pub(super) fn create(
     // A controller's container gets the files of a broker's.
     let findings = &mut new.generated.findings;
     findings.retain(|it| it.code != Code::ControllerFilesRequired);
-    let mut plan = write::write(directory, &new, &request.clients, Some(&staged))?;
-    plan.view = deployment.view(&plan.containers(), &gateway);
+    let mut plan = write::write(directory, &new, request, Some(&staged))?;
+    plan.view = deployment.view(&plan.containers(), plan.operator_files()?, &gateway);
     Ok((plan, new, gateway))
 }
 
@@ -96,7 +96,11 @@ fn complete_request(
     for found in inspected {
         let path = config_of(staged, &found.broker);
         let jaas = jaas_of(staged, found).or(request.zookeeper_jaas.clone());
-        let file = BrokerFile::load(&path, jaas.as_deref(), &request.view)?;
+        let file = BrokerFile::load(
+            &path,
+            jaas.as_deref(),
+            &request.view.of_node(found.id).unwrap_or_default(),
+        )?;
         for (advertised, bound) in file.listeners()? {
             ports.extend([advertised.port, bound.port]);
         }
@@ -211,7 +215,7 @@ pub(super) fn refresh(
     let has_changed = deployment.save(&directory, &inspected)?;
     if !is_explicit
         && let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))
-        && has_zookeeper_credentials(&file, &plan.view)?
+        && has_zookeeper_credentials(&file)?
     {
         let content = fs::read(&file).map_err(FileError::at(&file, "read"))?;
         replace_with_mode(&plan.zookeeper_jaas(), &content, FILE_MODE)?;

@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_config::legacy::listener_protocols;
-use kraft_bridge_config::{Properties, has_zookeeper_credentials, inter_broker_name};
+use kraft_bridge_config::{OperatorFiles, Properties, has_zookeeper_credentials, inter_broker_name};
 use kraft_bridge_files::atomic_file::replace;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -70,8 +70,8 @@ pub(super) fn create(
         .map_err(|error| anyhow!(error_message(&error).replace(&format!("{from}/"), "")))?;
     new.forget_given_files(&staged, &target);
     discovery.fleet.save(&staged)?;
-    let mut plan = write::write(directory, &new, &request.clients, Some(&staged))?;
-    plan.view = discovery.fleet.view(&plan.hosts(), None);
+    let mut plan = write::write(directory, &new, request, Some(&staged))?;
+    plan.view = discovery.fleet.view(&plan.hosts(), plan.operator_files()?);
     Ok((plan, new))
 }
 
@@ -127,7 +127,7 @@ fn read_cluster(
     files: &[BrokerFile],
     jaas: Option<&Path>,
 ) -> anyhow::Result<LegacyCluster> {
-    let jaas = with_zookeeper_credentials(jaas, &request.view)?;
+    let jaas = with_zookeeper_credentials(jaas)?;
     Ok(match adopt::detect(request, files) {
         Some(node) => adopt::read(request, files, node, jaas)?.cluster,
         None => {
@@ -180,7 +180,7 @@ fn read_files(
     fleet: &Fleet,
     directory: &Path,
 ) -> anyhow::Result<(Vec<BrokerFile>, Option<PathBuf>)> {
-    request.view = fleet.view(directory, None);
+    request.view = fleet.view(directory, request.operator_files()?);
     request.broker_configs = fleet.brokers().map(|(id, _)| config_of(directory, id)).collect();
     let files = fleet
         .processes()
@@ -196,7 +196,11 @@ fn read_files(
 }
 
 fn broker_file(fleet: &Fleet, directory: &Path, id: NodeId) -> anyhow::Result<BrokerFile> {
-    let (jaas, view) = (jaas_of(fleet, directory, id), fleet.view(directory, Some(id)));
+    let jaas = jaas_of(fleet, directory, id);
+    let view = fleet
+        .view(directory, OperatorFiles::default())
+        .of_node(id)
+        .unwrap_or_default();
     Ok(BrokerFile::load(&config_of(directory, id), jaas.as_deref(), &view)?.with_id(id))
 }
 
@@ -205,7 +209,7 @@ fn zookeeper_jaas(fleet: &Fleet, directory: &Path) -> Option<PathBuf> {
     let mut files = fleet
         .processes()
         .filter_map(|(id, _)| jaas_of(fleet, directory, id));
-    files.find(|it| has_zookeeper_credentials(it, &fleet.view(directory, None)).unwrap_or(true))
+    files.find(|it| has_zookeeper_credentials(it).unwrap_or(true))
 }
 
 fn jaas_of(fleet: &Fleet, directory: &Path, id: NodeId) -> Option<PathBuf> {

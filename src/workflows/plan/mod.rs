@@ -14,7 +14,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_config::{ClientConfig, ConfigError, Properties, View, has_zookeeper_credentials};
+use kraft_bridge_config::{
+    ClientConfig, ConfigError, OperatorFiles, Properties, View, has_zookeeper_credentials,
+};
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -58,6 +60,12 @@ pub(crate) struct PlanRequest {
     pub(crate) clients: ClientOptions,
     /// The brokers' files and network, which are not an option.
     pub(crate) view: View,
+}
+
+impl PlanRequest {
+    fn operator_files(&self) -> Result<OperatorFiles, ConfigError> {
+        OperatorFiles::load(self.command_config.as_deref(), self.zookeeper_jaas.as_deref())
+    }
 }
 
 /// The content of a new plan.
@@ -147,7 +155,7 @@ fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, NewP
     let files = load_files(&request.broker_configs, jaas, &request.view)?;
     let new = draft(request, files, jaas)?;
     Ok((
-        write::write(directory, &new, &request.clients, None)?,
+        write::write(directory, &new, request, None)?,
         new,
         Gateway::default(),
     ))
@@ -161,7 +169,7 @@ fn load_files(paths: &[PathBuf], jaas: Option<&Path>, view: &View) -> anyhow::Re
 /// Generates the files, or adopts those of a migration that has begun.
 fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> anyhow::Result<NewPlan> {
     let view = &request.view;
-    let jaas = with_zookeeper_credentials(jaas, view)?;
+    let jaas = with_zookeeper_credentials(jaas)?;
     let (generated, mut draft, adopted_in) = if let Some(node) = adopt::detect(request, &files) {
         let (generated, draft, phase) = adopt::adopt(request, adopt::read(request, &files, node, jaas)?)?;
         (generated, draft, Some(phase))
@@ -183,9 +191,9 @@ fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> 
 }
 
 /// Drops a JAAS file that has only the credentials between brokers.
-fn with_zookeeper_credentials<'a>(jaas: Option<&'a Path>, view: &View) -> anyhow::Result<Option<&'a Path>> {
+fn with_zookeeper_credentials(jaas: Option<&Path>) -> anyhow::Result<Option<&Path>> {
     Ok(match jaas {
-        Some(file) if has_zookeeper_credentials(file, view)? => Some(file),
+        Some(file) if has_zookeeper_credentials(file)? => Some(file),
         _ => None,
     })
 }
@@ -201,8 +209,8 @@ fn generate(
          begun, pass its controllers, or the files that the brokers run with"
     );
     let view = &request.view;
-    for path in &request.broker_configs {
-        ZkBrokerConfig::load(path, view)?;
+    for file in &files {
+        ZkBrokerConfig::decode(file.resolved())?;
     }
     let first = request.broker_configs.first().context("pass --broker-config")?;
     let mut source = source(first, request.from.clone(), zookeeper_jaas, view)?;
@@ -214,8 +222,8 @@ fn generate(
     }
     let generator = Generator::new(files, &cluster)?;
     let client = match &request.command_config {
-        Some(file) => Properties::load(file, view)?,
-        None => generator.broker_client().values().resolved(view),
+        Some(file) => Properties::read(file)?.resolved_for_client(view),
+        None => generator.broker_client().values().resolved_for_client(view),
     };
     let (mut releases, mut running) = (BTreeMap::new(), RunningConfigs::new());
     let reason = if request.from.is_some() {
@@ -260,7 +268,7 @@ fn require_zookeeper_mode(running: &RunningConfigs) -> anyhow::Result<()> {
 
 /// Decodes client properties that have not been written yet.
 fn client(file: &Document, view: &View) -> Result<ClientConfig, ConfigError> {
-    ClientConfig::decode(&file.values().resolved(view))
+    ClientConfig::decode(&file.values().resolved_for_client(view))
 }
 
 /// Returns the settings of the nodes that could be read.

@@ -10,8 +10,8 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, syn
 use kraft_bridge_files::private::create_directory;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
-use super::NewPlan;
-use crate::workflows::clients::{ClientOptions, Clients};
+use super::{NewPlan, PlanRequest};
+use crate::workflows::clients::Clients;
 
 pub(super) const ALERTS: &str = "alerts.yml";
 pub(super) const RUNBOOK: &str = "runbook.md";
@@ -52,11 +52,11 @@ pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
     Ok(temporary)
 }
 
-/// Reads the sources about `clients`, and writes the plan. `staged` is a directory in [`staging`] to move into it.
+/// Reads the sources about clients, and writes the plan. `staged` is a directory in [`staging`] to move into it.
 pub(super) fn write(
     directory: &Path,
     new: &NewPlan,
-    clients: &ClientOptions,
+    request: &PlanRequest,
     staged: Option<&Path>,
 ) -> anyhow::Result<Plan> {
     let draft = &new.draft;
@@ -65,7 +65,7 @@ pub(super) fn write(
         manifest: draft.manifest.clone(),
         view: draft.view.clone(),
     };
-    let clients = Clients::new(&target, clients, new.adopted_in.is_some())?;
+    let clients = Clients::new(&target, &request.clients, new.adopted_in.is_some())?;
     draft.view.route.require_reliable_probes()?;
     let temporary = staging(directory)?;
     let plan = Plan {
@@ -88,6 +88,7 @@ pub(super) fn write(
     clients.save(&plan)?;
     if let Some((staged, name)) = staged.and_then(|it| Some((it, it.file_name()?))) {
         rename(staged, &plan.path.join(name))?;
+        plan.save_operator_files(&request.operator_files()?)?;
     }
     write_new(&plan.path.join(RUNBOOK), runbook(&plan, &target.path).as_bytes())?;
     sync_directory(&plan.path)?;

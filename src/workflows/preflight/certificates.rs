@@ -67,7 +67,7 @@ pub(crate) fn check(
     let own = own.identity.filter(|_| !listeners.is_empty());
     let default = default
         .identity
-        .filter(|store| own.as_ref().is_none_or(|own| own.path != store.path));
+        .filter(|store| own.as_ref().is_none_or(|own| own.file != store.file));
     let impact = "the controllers would reject this broker if their listener requests a client certificate";
     let mut findings = check_listeners(&listeners, &trusted, route);
     findings.extend(own.and_then(|store| check_store(store, &trusted)));
@@ -131,12 +131,8 @@ fn check_store(mut store: KeyMaterial, trusted: &[Vec<u8>]) -> Option<Finding> {
         Err(KeyMaterialError::Unsupported { problem, .. }) => problem,
         Err(error) => return Some(Code::CertificateNotChecked.at(origin, error.to_string())),
     };
-    let fix = problem.fix(store.path.to_str(), None);
-    Some(unsupported(
-        origin,
-        format!("{}: {problem}", store.path.display()),
-        fix,
-    ))
+    let fix = problem.fix(Some(&store.file.to_string()), None);
+    Some(unsupported(origin, format!("{}: {problem}", store.file), fix))
 }
 
 /// Returns the problem with a chain. Of a leaf that is in the trust store, only the key is used.
@@ -164,6 +160,7 @@ fn as_warning(finding: Finding, impact: &'static str) -> Finding {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_config::View;
     use std::net::TcpListener;
     use std::path::Path;
     use std::sync::Arc;
@@ -185,7 +182,9 @@ mod tests {
 
     fn file(text: &str) -> Properties {
         let text = format!("inter.broker.listener.name=inside\nssl.key.password=key-password\n{text}");
-        Properties::decode(Path::new("zk.properties"), text.replace('@', FIXTURES).as_bytes()).unwrap()
+        Properties::decode(Path::new("zk.properties"), text.replace('@', FIXTURES).as_bytes())
+            .unwrap()
+            .resolved(&View::LOCAL)
     }
 
     /// Returns a broker whose listener INSIDE presents the certificate of `store` to one client.

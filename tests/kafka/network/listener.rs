@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties, SaslMechanism};
+use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties, SaslMechanism, View};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Call, IdentityProvider, Tool, Tools, keystore};
 use kraft_bridge_network::listener::SocketServer;
@@ -215,7 +215,9 @@ fn config(security: &str, extra: &str) -> ListenerConfig {
          controller.quorum.voters=1@127.0.0.1:9093\nlisteners=CONTROLLER://127.0.0.1:0\n\
          listener.security.protocol.map=CONTROLLER:{security}\n{extra}\n"
     );
-    let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
+    let properties = Properties::decode(Path::new("server.properties"), text.as_bytes())
+        .unwrap()
+        .resolved(&View::LOCAL);
     let config = KafkaConfig::decode(properties).unwrap();
     config.controller_listeners().unwrap().remove(0)
 }

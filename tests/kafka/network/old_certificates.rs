@@ -69,7 +69,10 @@ impl OldListeners {
         ] {
             let text = format!("security.protocol=SSL\n{}", jks_stores("version-1", trusted));
             let file = kraft_bridge_config::Properties::decode(Path::new("c.properties"), text.as_bytes());
-            let settings = ConnectionSettings::new(&ClientConfig::decode(&file.unwrap()).unwrap()).unwrap();
+            let settings = ConnectionSettings::new(
+                &ClientConfig::decode(&file.unwrap().resolved(&kraft_bridge_config::View::LOCAL)).unwrap(),
+            )
+            .unwrap();
             let endpoint = format!("{host}:{}", self.port(store)).parse().unwrap();
             let outcome = ClientConnection::open(&endpoint, &settings).await;
             let outcome = outcome.map_or_else(|error| error.to_string(), |_| "connected".to_owned());

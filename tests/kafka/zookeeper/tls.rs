@@ -58,9 +58,8 @@ fn java_store(path: &Path, password: Option<&str>) -> Option<KeyMaterial> {
         value: password.map(|text| Secret(text.to_owned())),
     };
     Some(KeyMaterial {
-        view: Default::default(),
         origin: None,
-        path: path.to_owned(),
+        file: kraft_bridge_config::View::LOCAL.file(path),
         kind: KeyMaterialKind::JksOrPkcs12,
         key_password: password.clone(),
         password,

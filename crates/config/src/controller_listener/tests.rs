@@ -117,7 +117,7 @@ fn listener_key_store_overrides_global_one() {
     .unwrap()
     .tls;
     let tls = tls.unwrap();
-    assert_eq!(tls.identity.path, Path::new("/own.pem"));
+    assert_eq!(tls.identity.file.to_string(), "/own.pem");
     assert_eq!(tls.client_auth, ClientAuth::None);
     assert_eq!(tls.versions.len(), 2);
 }

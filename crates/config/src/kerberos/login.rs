@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 
 use crate::jaas::LoginModule;
-use crate::{SaslMechanism, View};
+use crate::{FileRef, SaslMechanism, View};
 
 /// A Kerberos identity.
 #[derive(Clone, Debug)]
@@ -14,8 +14,6 @@ pub struct KerberosLogin {
     pub origin: String,
     /// The source of its tickets.
     pub source: CredentialSource,
-    /// The view that contains the keytab or the ticket cache.
-    pub view: View,
 }
 
 /// The source of a principal's tickets. A principal without a realm is in the default realm.
@@ -24,14 +22,14 @@ pub enum CredentialSource {
     /// `useKeyTab=true`: tickets are obtained from the KDC whenever they are needed.
     Keytab {
         /// `keyTab`
-        path: PathBuf,
+        file: FileRef,
         /// `principal`
         principal: String,
     },
     /// `useTicketCache=true`: another program, such as `kinit`, obtains the ticket-granting ticket.
     TicketCache {
         /// `ticketCache`, or `None` for the user's default cache.
-        path: Option<PathBuf>,
+        file: Option<FileRef>,
         /// `principal`, or `None` for the principal of the cache.
         principal: Option<String>,
     },
@@ -61,12 +59,20 @@ impl KerberosLogin {
             |key: &str| option(key)?.ok_or_else(|| format!("useKeyTab=true requires the {key} option"));
         let source = if is_set("useKeyTab")? {
             CredentialSource::Keytab {
-                path: file_path(&required("keyTab")?),
+                file: view.file(file_path(&required("keyTab")?)),
                 principal: required("principal")?,
             }
         } else if is_set("useTicketCache")? {
+            let file = option("ticketCache")?.map(|name| view.file(file_path(&name)));
+            if file.is_none() && !view.is_local() {
+                return Err(
+                    "the default ticket cache of a node is not on this host; pass your own credentials with \
+                     --zookeeper-jaas and --command-config"
+                        .to_owned(),
+                );
+            }
             CredentialSource::TicketCache {
-                path: option("ticketCache")?.as_deref().map(file_path),
+                file,
                 principal: option("principal")?,
             }
         } else {
@@ -86,7 +92,6 @@ impl KerberosLogin {
         Ok(KerberosLogin {
             origin: origin.to_owned(),
             source,
-            view: view.clone(),
         })
     }
 

@@ -14,24 +14,22 @@ mod files;
 mod login;
 mod rules;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 pub use files::{Keytab, Principal};
 pub use login::{CredentialSource, KerberosLogin};
 pub use rules::{PrincipalRules, RuleError};
 
-use crate::jaas::{LoginModule, parse_login_module, read_section};
-use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, jaas_key};
+use crate::jaas::{LoginModule, Section, parse_login_module, read_section};
+use crate::keys::{JAAS_FILE, SASL_JAAS_CONFIG, SASL_MECHANISM, jaas_key};
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties, SaslMechanism};
+use crate::{ConfigError, Properties, SaslMechanism, View};
 
 /// Time to wait for a ticket. The Kerberos library itself waits much longer for a KDC that does not respond.
 pub const TICKET_TIMEOUT: Duration = Duration::from_secs(10);
 
 const SERVICE_NAME: &str = "sasl.kerberos.service.name";
 pub(crate) const RULES: &str = "sasl.kerberos.principal.to.local.rules";
-const JAAS_FILE: &str = "java.security.auth.login.config";
 
 /// A client's Kerberos identity and the service that it connects to.
 #[derive(Clone, Debug)]
@@ -117,46 +115,42 @@ fn login(
     let key = listener.map(|name| jaas_key(name, SaslMechanism::Gssapi.name()));
     let key = key.as_deref().unwrap_or(SASL_JAAS_CONFIG);
     let key = format!("{}: {key}", properties.path().display());
-    let (origin, module) = match inline.filter(|text| !text.is_empty()) {
-        Some(text) if properties.is_unresolved(text) => (key, Err(UNRESOLVED_REFERENCE.to_owned())),
-        Some(text) => (key, parse_login_module(text, SaslMechanism::Gssapi)),
+    let view = properties.view_of(SASL_JAAS_CONFIG).clone();
+    let (origin, view, module) = match inline.filter(|text| !text.is_empty()) {
+        Some(text) if properties.is_unresolved(text) => (key, view, Err(UNRESOLVED_REFERENCE.to_owned())),
+        Some(text) => (key, view, parse_login_module(text, SaslMechanism::Gssapi)),
         None => match static_module(properties, listener) {
-            Ok((origin, module)) => (origin, Ok(module)),
-            Err(problem) => (key, Err(not_set(&problem, listener.is_some()))),
+            Ok((origin, view, module)) => (origin, view, Ok(module)),
+            Err(problem) => (key, view, Err(not_set(&problem, listener.is_some()))),
         },
     };
-    let decoded = module.and_then(|module| {
-        Ok((
-            KerberosLogin::decode(&module, &origin, properties.view())?,
-            module,
-        ))
-    });
+    let decoded = module.and_then(|module| Ok((KerberosLogin::decode(&module, &origin, &view)?, module)));
     decoded.map_err(|problem| ConfigError::Login { origin, problem })
 }
 
-/// Returns the origin and the login modules of the applicable section of the JAAS file.
-pub(crate) fn static_section(
-    properties: &Properties,
-    listener: Option<&str>,
-) -> Result<(String, Vec<LoginModule>), String> {
-    let file = properties.jaas_file().map(PathBuf::from);
-    let file = file.or_else(|| properties.view().system_property(JAAS_FILE).map(PathBuf::from));
+/// Returns the applicable section of the JAAS file.
+pub(crate) fn static_section(properties: &Properties, listener: Option<&str>) -> Result<Section, String> {
+    let view = properties.view_of(SASL_JAAS_CONFIG);
+    let given = properties.jaas_file().map(|path| View::LOCAL.file(path));
+    let file = given.or_else(|| view.jaas_file());
     let file = file.ok_or_else(|| format!("KAFKA_OPTS names no JAAS file (-D{JAAS_FILE})"))?;
     let own = listener.map(|name| format!("{}.KafkaServer", name.to_lowercase()));
     let names = match &own {
         Some(own) => vec![own.as_str(), "KafkaServer"],
         None => vec!["KafkaClient"],
     };
-    let section = read_section(&file, &names, properties.view()).map_err(|error| error.to_string())?;
-    Ok((section.origin(&file), section.modules))
+    read_section(&file, &names, view).map_err(|error| error.to_string())
 }
 
-/// Returns the origin and the Kerberos login module of the applicable section of the JAAS file.
-fn static_module(properties: &Properties, listener: Option<&str>) -> Result<(String, LoginModule), String> {
-    let (origin, modules) = static_section(properties, listener)?;
-    let module = modules.into_iter().find(KerberosLogin::is_module);
-    let module = module.ok_or_else(|| format!("{origin} has no Krb5LoginModule"))?;
-    Ok((origin, module))
+/// Returns the origin, the view and the Kerberos login module of the applicable section of the JAAS file.
+fn static_module(
+    properties: &Properties,
+    listener: Option<&str>,
+) -> Result<(String, View, LoginModule), String> {
+    let section = static_section(properties, listener)?;
+    let module = section.modules.into_iter().find(KerberosLogin::is_module);
+    let module = module.ok_or_else(|| format!("{} has no Krb5LoginModule", section.origin))?;
+    Ok((section.origin, section.view, module))
 }
 
 /// Describes a missing login module. The cause is often that no mechanism was selected.

@@ -14,7 +14,9 @@ fn keytab_module(principal: &str) -> String {
 }
 
 fn properties(text: &str) -> Properties {
-    Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap()
+    Properties::decode(Path::new("c.properties"), text.as_bytes())
+        .unwrap()
+        .resolved(&View::LOCAL)
 }
 
 fn kerberos(config: ClientConfig) -> KerberosCredentials {
@@ -57,13 +59,13 @@ fn logins(node: &KafkaConfig) -> [KerberosLogin; 3] {
 fn keytab_takes_precedence_over_the_ticket_cache() {
     let cache = "useTicketCache=TRUE ticketCache=\"/t\" serviceName=kafka";
     let expected = CredentialSource::TicketCache {
-        path: Some("/t".into()),
+        file: Some(View::LOCAL.file("/t")),
         principal: None,
     };
     assert_eq!(client(cache, "").unwrap().login.source, expected);
     let both = format!("{cache} useKeyTab=true keyTab=\"FILE:/k\" principal=alice");
     let expected = CredentialSource::Keytab {
-        path: "/k".into(),
+        file: View::LOCAL.file("/k"),
         principal: "alice".to_owned(),
     };
     assert_eq!(client(&both, "").unwrap().login.source, expected);

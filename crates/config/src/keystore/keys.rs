@@ -72,8 +72,7 @@ pub fn key_material(
     Ok(Some(KeyMaterial {
         origin: Some(properties.origin(keys.location)),
         kind: kind(properties, keys, default_type, &path)?,
-        path,
-        view: properties.view().clone(),
+        file: properties.view_of(keys.location).store(path),
         password,
         key_password,
     }))

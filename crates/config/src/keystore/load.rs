@@ -159,7 +159,7 @@ fn read_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMateria
         .and_then(|leaf| CertificateProblem::of_key(leaf))
     {
         Some(problem) => Err(KeyMaterialError::Unsupported {
-            path: material.path.clone(),
+            path: material.file.to_string().into(),
             problem,
         }),
         None => Ok((chain, key)),
@@ -255,10 +255,9 @@ fn into_text(material: &KeyMaterial, bytes: Vec<u8>) -> Result<String, KeyMateri
 }
 
 fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
-    let path = &material.path;
-    let bytes = std::fs::read(material.view.path(path)).map_err(PathError::at(path))?;
+    let bytes = material.file.read()?;
     if bytes.starts_with(&JCEKS_MAGIC) {
-        let file = shell_quoted(&path.to_string_lossy());
+        let file = shell_quoted(&material.file.to_string());
         return Err(material.unusable(format!(
             "JCEKS stores are not supported; convert it with `keytool -importkeystore -srckeystore {file} \
              -srcstoretype JCEKS -destkeystore {file}.jks -deststoretype JKS`, and configure the new file"
@@ -301,7 +300,7 @@ impl KeyMaterial {
     fn wrong_password(&self, subject: &str, password: &StorePassword) -> KeyMaterialError {
         let key = &password.key;
         let error = |problem| KeyMaterialError::WrongPassword {
-            path: self.path.clone(),
+            path: self.file.to_string().into(),
             problem,
         };
         let Some(text) = password.text() else {
@@ -312,7 +311,7 @@ impl KeyMaterial {
             problem += &format!(
                 ", which must also be the key's password: change that with `keytool -keypasswd -keystore {} \
                  -alias ALIAS`",
-                shell_quoted(&self.path.to_string_lossy())
+                shell_quoted(&self.file.to_string())
             );
         }
         if !text.is_ascii() {
@@ -335,7 +334,7 @@ impl KeyMaterial {
     /// Returns the error for a problem with this store's contents.
     pub fn unusable(&self, problem: impl Into<String>) -> KeyMaterialError {
         KeyMaterialError::Unusable {
-            path: self.path.clone(),
+            path: self.file.to_string().into(),
             problem: problem.into(),
         }
     }

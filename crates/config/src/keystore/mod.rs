@@ -23,17 +23,15 @@ pub use presented::{PresentedChainError, presented_chain};
 pub use subject::subject;
 pub use verify::{covers_host, distrust_reason};
 
-use crate::View;
+use crate::{FileRef, View};
 
 /// A key store or trust store.
 #[derive(Clone, Debug)]
 pub struct KeyMaterial {
     /// The configuration file and key that name the store, as `FILE: KEY`; `None` if no file does.
     pub origin: Option<String>,
-    /// Path of the store file.
-    pub path: PathBuf,
-    /// The view that contains the file.
-    pub view: View,
+    /// The store file.
+    pub file: FileRef,
     /// File format.
     pub kind: KeyMaterialKind,
     /// Password of the store.
@@ -43,12 +41,11 @@ pub struct KeyMaterial {
 }
 
 impl KeyMaterial {
-    /// Returns a PEM file that has no password and that no configuration file names.
+    /// Returns a PEM file on this host that has no password and that no configuration file names.
     pub fn pem(path: impl Into<PathBuf>) -> KeyMaterial {
         KeyMaterial {
             origin: None,
-            path: path.into(),
-            view: View::LOCAL,
+            file: View::LOCAL.file(path),
             kind: KeyMaterialKind::Pem,
             password: StorePassword::default(),
             key_password: StorePassword::default(),

@@ -24,6 +24,7 @@ fn properties(key: &str, path: &Path, settings: &[u8]) -> Properties {
     let text = [location.as_bytes(), settings].concat();
     Properties::decode(Path::new("c.properties"), &text)
         .unwrap()
+        .resolved(&View::LOCAL)
         .for_listener("a")
 }
 

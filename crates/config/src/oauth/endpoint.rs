@@ -1,10 +1,11 @@
 //! The location, timeouts and retries of a token endpoint or a JWKS endpoint.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
+use kraft_bridge_tunnel::Route;
+
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
-use crate::{ClientTls, ConfigError, Properties, View, redacted_url};
+use crate::{ClientTls, ConfigError, FileRef, Properties, redacted_url};
 
 /// Default connect timeout and read timeout. Kafka's default is to wait indefinitely.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -21,8 +22,8 @@ pub struct OAuthEndpoint {
     pub url: String,
     /// The meaning of the URL.
     pub location: OAuthLocation,
-    /// The view that contains the file or the host.
-    pub view: View,
+    /// The route to the host.
+    pub route: Route,
     /// `sasl.login.connect.timeout.ms`
     pub connect_timeout: Duration,
     /// `sasl.login.read.timeout.ms`
@@ -41,7 +42,7 @@ pub enum OAuthLocation {
     /// An `https:` URL, with the `ssl.*` options of the JAAS entry.
     Https(Box<ClientTls>),
     /// A `file:` URL.
-    File(PathBuf),
+    File(FileRef),
 }
 
 /// The configuration keys of one endpoint.
@@ -67,7 +68,7 @@ impl OAuthEndpoint {
             key: keys.url,
             url: url.to_owned(),
             location: location(properties, options, keys.url, url)?,
-            view: properties.view().clone(),
+            route: properties.view().route.clone(),
             connect_timeout: properties.millis("sasl.login.connect.timeout.ms", TIMEOUT)?,
             read_timeout: properties.millis("sasl.login.read.timeout.ms", TIMEOUT)?,
             backoff: properties.millis(keys.backoff, BACKOFF)?,
@@ -91,7 +92,9 @@ fn location(
         return Err(properties.invalid_secret(key, "remove the user name and password from the URL"));
     }
     match (scheme.to_ascii_lowercase().as_str(), authority) {
-        ("file", "" | "localhost") if path.starts_with('/') => Ok(OAuthLocation::File(path.into())),
+        ("file", "" | "localhost") if path.starts_with('/') => {
+            Ok(OAuthLocation::File(properties.view_of(key).file(path)))
+        }
         ("http", host) if !host.is_empty() => Ok(OAuthLocation::Http),
         ("https", host) if !host.is_empty() => Ok(OAuthLocation::Https(Box::new(https(options)?))),
         _ => Err(properties.invalid(key, "expected https://HOST/PATH, http://HOST/PATH or file:/PATH")),

@@ -93,7 +93,7 @@ fn token_file_needs_no_grant() {
         let retrieval = retrieval(client("", &format!("{TOKEN_URL}={url}")).unwrap());
         assert!(retrieval.grant.is_none());
         assert!(
-            matches!(retrieval.endpoint.location, OAuthLocation::File(path) if path == Path::new("/run/token"))
+            matches!(&retrieval.endpoint.location, OAuthLocation::File(file) if file.to_string() == "/run/token")
         );
     }
 }
@@ -110,7 +110,7 @@ fn https_uses_only_the_jaas_trust_store() {
         "{SECRET} ssl.truststore.location=\"/idp.pem\" ssl.truststore.type=PEM ssl.endpoint.identification.algorithm=\"\""
     ));
     assert!(own.verify_host_name);
-    assert_eq!(own.trust.unwrap().path, Path::new("/idp.pem"));
+    assert_eq!(own.trust.unwrap().file.to_string(), "/idp.pem");
 }
 
 #[test]

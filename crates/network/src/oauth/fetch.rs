@@ -1,6 +1,5 @@
 //! Blocking requests to a token endpoint or a JWKS endpoint.
 
-use std::fs::File;
 use std::io::Read;
 
 use base64::Engine;
@@ -74,15 +73,16 @@ pub(super) fn fetch(
         .timeout_global(Some(endpoint.connect_timeout + endpoint.read_timeout))
         .build();
     let tls = match &endpoint.location {
-        OAuthLocation::File(path) => {
-            let file = File::open(endpoint.view.path(path))
-                .map_err(|error| EndpointError::transient(endpoint, error.to_string()))?;
+        OAuthLocation::File(file) => {
+            let file = file
+                .open()
+                .map_err(|error| EndpointError::transient(endpoint, error.source.to_string()))?;
             return read_bounded(endpoint, file);
         }
         OAuthLocation::Http => None,
         OAuthLocation::Https(tls) => Some(&**tls),
     };
-    let agent = agent(config, tls, &endpoint.view.route)
+    let agent = agent(config, tls, &endpoint.route)
         .map_err(|error| EndpointError::permanent(endpoint, error.to_string()))?;
     let response = match grant {
         None => agent.get(&endpoint.url).call(),

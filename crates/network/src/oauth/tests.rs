@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jsonwebtoken::{EncodingKey, Header};
 use kraft_bridge_config::oauth::{ExpectedClaims, TokenRetrieval, TokenSource, UnsecuredToken};
-use kraft_bridge_config::{ClientConfig, Properties, SaslCredentials};
+use kraft_bridge_config::{ClientConfig, Properties, SaslCredentials, View};
 use kraft_bridge_harness::oauth::{AUDIENCE, CLIENT_SECRET, ISSUER};
 use kraft_bridge_harness::{IdentityProvider, wait_for};
 use kraft_bridge_protocol::Timestamp;
@@ -153,7 +153,11 @@ fn retrieval(provider: &IdentityProvider, extra: &str) -> Arc<TokenRetrieval> {
     let client = provider.client_properties("alice").text();
     let text =
         format!("security.protocol=SASL_PLAINTEXT\nsasl.login.retry.backoff.max.ms=10\n{client}{extra}");
-    let config = ClientConfig::decode(&Properties::decode(Path::new("client"), text.as_bytes()).unwrap());
+    let config = ClientConfig::decode(
+        &Properties::decode(Path::new("client"), text.as_bytes())
+            .unwrap()
+            .resolved(&View::LOCAL),
+    );
     match config.unwrap().credentials {
         Some(SaslCredentials::OAuth(credentials)) => match credentials.source {
             TokenSource::Endpoint(retrieval) => retrieval,

@@ -33,7 +33,7 @@ impl TlsIdentity {
     ///
     /// [`TlsError`] naming the store if it is invalid.
     pub(crate) fn read(store: &KeyMaterial) -> Result<TlsIdentity, TlsError> {
-        let path = store.path.clone();
+        let path = PathBuf::from(store.file.to_string());
         let (certificates, key) = load_key_store(store)?;
         let chain = parse_certificates(&path, &certificates)?;
         let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
@@ -75,10 +75,7 @@ pub(crate) fn connector(tls: &ClientTls) -> Result<TlsConnector, TlsError> {
 }
 
 fn build_connector(tls: &ClientTls, identity: Option<&TlsIdentity>) -> Result<TlsConnector, TlsError> {
-    let trust_path = tls
-        .trust
-        .as_ref()
-        .map_or(Path::new("system CA certificates"), |trust| &trust.path);
+    let trust_path = &TrustStore::name(tls.trust.as_ref());
     let verifier = TrustStore::read(tls.trust.as_ref())?.server_verifier(!tls.verify_host_name);
     let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()

@@ -11,7 +11,6 @@
 //!
 //! Source: Kafka's checks on a replacement key store (`SslFactory`).
 
-use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -212,7 +211,7 @@ impl TlsStores {
     fn digests(&self) -> Vec<FileDigest> {
         let stores = self.identity.iter().chain(&self.trust);
         stores
-            .map(|store| Some(Sha256::digest(fs::read(store.view.path(&store.path)).ok()?).into()))
+            .map(|store| Some(Sha256::digest(store.file.read().ok()?).into()))
             .collect()
     }
 
@@ -279,6 +278,8 @@ fn timestamp(time: Time) -> Timestamp {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use std::ops::Range;
     use std::path::Path;
 
@@ -326,8 +327,8 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             let [identity, trust] =
                 ["node.pem", "trust.pem"].map(|name| KeyMaterial::pem(dir.path().join(name)));
-            fs::write(&identity.path, content).unwrap();
-            fs::write(&trust.path, store("authority", &[], 2090)).unwrap();
+            fs::write(identity.file.location().unwrap(), content).unwrap();
+            fs::write(trust.file.location().unwrap(), store("authority", &[], 2090)).unwrap();
             let stores = TlsStores {
                 identity: Some(identity),
                 trust: Some(trust.clone()),
@@ -346,7 +347,14 @@ mod tests {
         }
 
         fn path(&self) -> &Path {
-            &self.reloader.stores.identity.as_ref().unwrap().path
+            self.reloader
+                .stores
+                .identity
+                .as_ref()
+                .unwrap()
+                .file
+                .location()
+                .unwrap()
         }
 
         fn write(&self, content: &str) {

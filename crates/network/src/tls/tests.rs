@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use kraft_bridge_config::{ClientTls, KafkaConfig, Properties};
+use kraft_bridge_config::{ClientTls, KafkaConfig, Properties, View};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, GeneralSubtree, IsCa, KeyPair,
     NameConstraints,
@@ -45,7 +45,9 @@ fn pem(store: &str, text: &str) -> (NamedTempFile, String) {
 }
 
 fn properties(text: &str) -> Properties {
-    Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap()
+    Properties::decode(Path::new("c.properties"), text.as_bytes())
+        .unwrap()
+        .resolved(&View::LOCAL)
 }
 
 fn client_tls(settings: &str) -> ClientTls {

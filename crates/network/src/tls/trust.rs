@@ -8,7 +8,7 @@
 //!
 //! Source: Java's `PKIXValidator`; RFC 5280, 4.2.1.9 (basic constraints).
 
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use kraft_bridge_config::keystore::{
@@ -45,15 +45,23 @@ pub(crate) struct TrustStore {
 }
 
 impl TrustStore {
+    /// Returns the name of a store, or of the system's certificates, for errors.
+    pub(super) fn name(store: Option<&KeyMaterial>) -> PathBuf {
+        store.map_or("system CA certificates".into(), |store| {
+            store.file.to_string().into()
+        })
+    }
+
     /// Loads a trust store, or the system's CA certificates if `store` is `None`.
     ///
     /// # Errors
     ///
     /// [`TlsError`] naming the invalid store.
     pub(crate) fn read(store: Option<&KeyMaterial>) -> Result<TrustStore, TlsError> {
-        let (path, pem) = match store {
-            Some(store) => (&*store.path, load_trust_store(store)?),
-            None => (Path::new("system CA certificates"), system_ca_certificates()),
+        let path = &TrustStore::name(store);
+        let pem = match store {
+            Some(store) => load_trust_store(store)?,
+            None => system_ca_certificates(),
         };
         let certificates = parse_certificates(path, &pem)?;
         let (mut all, mut authorities) = (RootCertStore::empty(), RootCertStore::empty());

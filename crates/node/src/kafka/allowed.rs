@@ -1,9 +1,8 @@
 //! The JVM options and variables of a broker that may take effect outside its own host or container.
 
-use super::jvm::HEAP_OPTIONS;
+use kraft_bridge_config::keys::JAAS_FILE;
 
-/// The system property that names the JAAS file.
-pub const JAAS_FILE: &str = "java.security.auth.login.config";
+use super::jvm::HEAP_OPTIONS;
 
 /// The system properties whose value is the path of a file that holds no code.
 const FILE_PROPERTIES: [&str; 6] = [

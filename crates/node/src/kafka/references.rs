@@ -15,6 +15,10 @@ pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 /// The characters around a path in a list, a JAAS entry or a JVM option.
 const SEPARATORS: [char; 11] = [' ', '\t', '\r', '\n', '"', '\'', '=', ',', ';', ':', '}'];
 
+/// The number of references in one configuration that are resolved, and the size of the value of each.
+const REFERENCES_MAX: usize = 1024;
+const VALUE_BYTES_MAX: usize = 64 << 10;
+
 /// The place from which one of Kafka's config providers takes a value.
 pub enum ValueSource<'a> {
     /// An environment variable.
@@ -42,22 +46,31 @@ pub fn references(settings: &Settings) -> impl Iterator<Item = (String, ValueSou
     })
 }
 
-/// Returns the settings with the values from one broker's variables and files.
+/// Returns the settings with the values from one broker's variables and files. As in Kafka, a reference in such a value
+/// is not resolved.
 pub fn resolve(settings: &Settings, variables: &Variables, files: &Files) -> Settings {
     let lookup = |source| match source {
         ValueSource::Variable(name) => variables.get(name).cloned(),
         ValueSource::Property(path, key) => properties::decode(files.get(&path)?).ok()?.remove(key),
         ValueSource::File(path) => String::from_utf8(files.get(&path)?.clone()).ok(),
     };
-    let mut resolved = settings.clone();
-    for (reference, source) in references(settings) {
-        if let Some(replacement) = lookup(source) {
-            resolved
-                .values_mut()
-                .for_each(|value| *value = value.replace(&reference, &replacement));
-        }
-    }
-    resolved
+    let found = references(settings).take(REFERENCES_MAX);
+    let values = found.filter_map(|(reference, source)| Some((reference, lookup(source)?)));
+    let values = BTreeMap::from_iter(values.filter(|(_, value)| value.len() <= VALUE_BYTES_MAX));
+    let mut remaining = REFERENCES_MAX;
+    let mut substitute = |part: &str| {
+        let (text, reference) = part.split_at(part.rfind("${").unwrap_or(part.len()));
+        let value = values.get(reference).filter(|_| remaining > 0);
+        remaining -= usize::from(value.is_some());
+        text.to_owned() + value.map_or(reference, String::as_str)
+    };
+    let resolved = settings.iter().map(|(key, value)| {
+        (
+            key.clone(),
+            value.split_inclusive('}').map(&mut substitute).collect(),
+        )
+    });
+    resolved.collect()
 }
 
 /// Returns the key stores, the trust stores and the files of the config providers.
@@ -116,6 +129,18 @@ mod tests {
         assert_eq!(
             paths([&text.to_owned()]),
             ["/a.jar", "/b.yml", "/c", "/d"].map(PathBuf::from).into()
+        );
+    }
+
+    #[test]
+    fn reference_in_a_resolved_value_stays() {
+        let settings =
+            properties::decode(b"config.providers.e.class=a.EnvVarConfigProvider\nk=${e:A} ${e:B}").unwrap();
+        let variables =
+            [("A", "${e:B}"), ("B", "b")].map(|(name, value)| (name.to_owned(), value.to_owned()));
+        assert_eq!(
+            resolve(&settings, &variables.into(), &Files::new())["k"],
+            "${e:B} b"
         );
     }
 

@@ -45,6 +45,19 @@ pub fn variable_of(option: &str) -> Option<&'static str> {
         .0
 }
 
+/// Returns the options among the arguments of a JVM, each as one word.
+pub fn joined_options<'a>(arguments: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    let (mut options, mut arguments) = (Vec::new(), arguments.into_iter());
+    while let Some(argument) = arguments.next() {
+        options.push(if argument.starts_with("--add-") && !argument.contains('=') {
+            format!("{argument}={}", arguments.next().unwrap_or_default())
+        } else {
+            argument.to_owned()
+        });
+    }
+    options
+}
+
 /// Returns the heap options of a dedicated controller, given those of a broker.
 pub fn controller_heap(broker: &str) -> String {
     match option(broker, "-Xmx").and_then(size_bytes) {

@@ -89,7 +89,7 @@ fn outdated_nodes(plan: &Plan, seen: &Observation) -> anyhow::Result<Vec<NodeId>
         let running = described[&node.id].as_ref().ok().map(RunningConfig::properties);
         let mut planned = Vec::new();
         for stage in plan.manifest.stages(node) {
-            planned.extend(voters(&Properties::load(&plan.config(node, stage), &plan.view)?));
+            planned.extend(voters(&plan.load_config(node, stage)?));
         }
         if running
             .as_ref()

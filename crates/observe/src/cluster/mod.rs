@@ -310,12 +310,12 @@ impl Planned {
     fn new(plan: &Plan, stage: Stage) -> anyhow::Result<Planned> {
         let manifest = plan.manifest.clone();
         let first = manifest.brokers().next().context("the plan has no broker")?;
-        let old = ZkBrokerConfig::load(&plan.config(first, stage), &plan.view)?;
+        let old = ZkBrokerConfig::load(&plan.config(first, stage), &plan.view_of(first))?;
         let (mut options, _) = old.connections()?;
         if let Some(file) = plan.existing_zookeeper_jaas() {
             options.credentials = Some(zookeeper_credentials(&file, &plan.view)?);
         }
-        let load = |node| Properties::load(&plan.config(node, stage), &plan.view);
+        let load = |node| plan.load_config(node, stage);
         let files: Vec<Properties> = manifest.brokers().map(load).collect::<Result<_, _>>()?;
         let brokers = endpoints(&manifest, |node| &node.broker);
         let connect =

@@ -85,7 +85,7 @@ impl<'a> File<'a> {
             Release::V3_9
         };
         let mut file = File {
-            properties: Properties::load(&path, &plan.view).map_err(invalid)?,
+            properties: plan.load_config(node, stage).map_err(invalid)?,
             config: None,
             id: node.id,
             is_broker: node.broker.is_some(),

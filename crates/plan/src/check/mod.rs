@@ -76,7 +76,7 @@ pub fn plan(
     let mut originals = Vec::new();
     for node in manifest.brokers() {
         let path = plan.config(node, Stage::Original);
-        match ZkBrokerConfig::load(&path, &plan.view) {
+        match ZkBrokerConfig::load(&path, &plan.view_of(node)) {
             Ok(original) => originals.push((node.id, original)),
             Err(error) => findings.push(error_finding(Code::ConfigFileInvalid, &path, &error)),
         }

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::rc::Rc;
 use std::slice;
 
@@ -13,7 +13,7 @@ use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };
 use kraft_bridge_config::providers::{self, Provider};
-use kraft_bridge_config::{ClientTls, ConfigError, Properties, legacy_control_listener};
+use kraft_bridge_config::{ClientTls, ConfigError, FileRef, Properties, legacy_control_listener};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_health::StaticConfig;
 
@@ -30,7 +30,7 @@ pub(super) enum Store {
 
 type Opened = Rc<Result<String, KeyMaterialError>>;
 /// A store's kind, path, whether it is PEM, and its two passwords.
-type StoreId = (Store, PathBuf, bool, [Option<String>; 2]);
+type StoreId = (Store, FileRef, bool, [Option<String>; 2]);
 
 /// The stores that were opened. Most files name the same ones, and deriving a key from a password is slow.
 #[derive(Default)]
@@ -105,7 +105,7 @@ impl Stores<'_> {
         let passwords = passwords.map(|password| password.value.as_ref().map(|secret| secret.0.clone()));
         let id = (
             store,
-            material.path.clone(),
+            material.file.clone(),
             material.kind == KeyMaterialKind::Pem,
             passwords,
         );
@@ -184,6 +184,11 @@ impl Stores<'_> {
         let error = opened.as_ref().as_ref().err()?.cause();
         let unreadable = at(Code::TlsStoreUnreadable, error.to_string());
         Some(match (error, self.context.scope) {
+            // A task checks the file on the node. A client has no other place for it.
+            _ if material.file.lacks_copy() && !self.is_local => at(
+                Code::NotCheckedHere,
+                format!("{location} belongs to another host"),
+            ),
             _ if is_edited => unreadable,
             (KeyMaterialError::Io { .. }, Scope::Plan) => at(Code::NotCheckedHere, error.to_string()),
             (KeyMaterialError::Io { .. }, Scope::Files) => unreadable.with_severity(Severity::Warning),

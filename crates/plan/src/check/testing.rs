@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_config::{KafkaConfig, Properties, View};
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -12,7 +12,9 @@ const LISTENER: &str = "listeners=INTERNAL://b1:9092\ninter.broker.listener.name
     listener.security.protocol.map=INTERNAL:SASL_SSL,C:SSL\nsasl.enabled.mechanisms=PLAIN\n";
 
 fn properties(text: &str) -> Properties {
-    Properties::decode(Path::new("no-such.properties"), text.as_bytes()).unwrap()
+    Properties::decode(Path::new("no-such.properties"), text.as_bytes())
+        .unwrap()
+        .resolved(&View::LOCAL)
 }
 
 /// Returns the old file of broker 1, with more lines.

@@ -98,6 +98,11 @@ impl BrokerFile {
         self.document.values()
     }
 
+    /// Returns the settings, with the references resolved in the broker's view.
+    pub fn resolved(&self) -> &Properties {
+        &self.resolved
+    }
+
     /// Returns true if the file is for migration mode or KRaft mode.
     pub fn uses_controllers(&self) -> bool {
         Mode::new(&self.resolved).uses_controllers

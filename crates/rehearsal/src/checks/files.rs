@@ -13,15 +13,13 @@ use kraft_bridge_config::keys::CONFIG_PROVIDERS;
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Cluster, node_list};
+use crate::copies::LOCAL_PROVIDERS;
 use crate::inspector::{Inspected, Inspection, inspect};
 use crate::nodes::{PlannedNode, Settings, encode, settings};
 use crate::process::excerpt;
 use crate::report::{Check, Status};
 
 pub(super) const NAME: &str = "files";
-
-/// The package of Kafka's config providers, which read only files and variables.
-const LOCAL_PROVIDERS: &str = "org.apache.kafka.common.config.provider.";
 
 impl Cluster<'_> {
     /// Returns one check for each distinct result.
@@ -51,12 +49,12 @@ impl Cluster<'_> {
         Ok(checks.collect())
     }
 
-    /// Returns the plan's own file, unless it is an environment file or its config providers cannot run here.
+    /// Returns the plan's own file, unless it is an environment file, or has names that cannot be resolved on this host.
     fn properties_file(&self, node: &PlannedNode) -> anyhow::Result<PathBuf> {
         let file = node.file();
         let content = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
         let mut values = settings(&node.config.properties);
-        if !can_run_providers(&values) {
+        if !self.plan.view.is_local() || !can_run_providers(&values) {
             values.remove(CONFIG_PROVIDERS);
         } else if is_environment_file(&content) {
             values = settings(&Properties::decode(file, &content)?);

@@ -134,7 +134,7 @@ impl<'a> Cluster<'a> {
         let node =
             node.with_context(|| format!("{}: the plan has no node {id}", broker.planned.file().display()))?;
         let file = self.plan.config(node, Stage::Original);
-        Ok(ZkBrokerConfig::load(&file, &self.plan.view)?)
+        Ok(ZkBrokerConfig::load(&file, &self.plan.view_of(node))?)
     }
 
     /// Returns the log of a started node.

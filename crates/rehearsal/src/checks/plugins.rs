@@ -43,9 +43,9 @@ impl Cluster<'_> {
         launcher: &Launcher,
         nodes: impl Iterator<Item = &PlannedNode>,
     ) -> anyhow::Result<Vec<Check>> {
-        let jaas = self.plan.view.system_property("java.security.auth.login.config");
+        let jaas = self.plan.view.jaas_file();
         let jaas = jaas
-            .map(|path| self.plan.view.path(path.as_ref()))
+            .and_then(|file| Some(file.location()?.to_owned()))
             .or(self.plan.existing_zookeeper_jaas());
         let mut plugins = BTreeMap::<Plugin, Vec<&PlannedNode>>::new();
         for node in nodes {

@@ -4,18 +4,22 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
+use kraft_bridge_config::View;
 use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS,
     KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
 use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_node::kafka::allowed::{file_property, is_value_option};
+use kraft_bridge_node::kafka::variables::{OPTIONS, joined_options};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::addresses::{LOOPBACK, NO_CONTROLLER, is_literal, listeners, redirect};
 use super::security::{added_listeners, added_protocols};
 use super::{CONTROLLER_ADMIN, DIRECTORY_KEYS, Sandbox, SandboxNode};
+use crate::copies;
 use crate::nodes::{PlannedNode, Settings, is_store, settings};
 
 /// Keys that are removed, and why. Their defaults disable the feature.
@@ -32,7 +36,7 @@ const DISABLED: [(&str, &str); 5] = [
 /// The log cleaner allocates this buffer at startup, and a production size does not fit into the heap.
 const CLEANER_BUFFER: (&str, &str) = ("log.cleaner.dedupe.buffer.size", "16777216");
 /// Prefixes of the system properties that open ports, connect to other hosts, or select files to write.
-const UNSAFE_PROPERTIES: [&str; 6] = [
+const NOT_ISOLATED: [&str; 6] = [
     "-Dcom.sun.management.",
     "-Djava.rmi.",
     "-Djava.security.krb5.",
@@ -87,27 +91,35 @@ impl Sandbox {
         nodes.collect()
     }
 
-    /// Returns the options of `KAFKA_OPTS` that are safe: system properties and module options. Adds the names of the
-    /// others to `omitted`.
-    pub(crate) fn jvm_options(&self, kafka_opts: &str, omitted: &mut BTreeSet<String>) -> Vec<String> {
+    /// Returns the options in `KAFKA_OPTS` that are on the allow list, and adds the names of the others to `omitted`.
+    /// An operator who `trusts_plugins` has allowed any code, and so the system properties of that code too.
+    pub(crate) fn jvm_options(
+        &self,
+        view: &View,
+        trusts_plugins: bool,
+        omitted: &mut BTreeSet<String>,
+    ) -> Vec<String> {
         let (mut options, mut dropped) = (Vec::new(), Vec::new());
-        let mut words = kafka_opts.split_whitespace();
-        while let Some(word) = words.next() {
-            let (name, value) = word.split_once('=').unwrap_or((word, ""));
-            let is_safe = name.starts_with("-D")
-                && !UNSAFE_PROPERTIES.iter().any(|prefix| name.starts_with(prefix))
+        for option in joined_options(view.variable(OPTIONS).unwrap_or_default().split_whitespace()) {
+            let (name, value) = option.split_once('=').unwrap_or((&option, ""));
+            let is_isolated = !NOT_ISOLATED.iter().any(|prefix| name.starts_with(prefix))
                 && !redirect(name, &mut value.to_owned(), &self.names)
                 && self.production_dir(value).is_none();
-            if matches!(word, "--add-opens" | "--add-exports" | "--add-modules") {
-                options.extend(words.next().map(|value| format!("{word}={value}")));
-            } else if is_safe || name.starts_with("--add-") {
-                options.push(word.to_owned());
-            } else {
-                dropped.push(name);
+            match file_property(&option) {
+                _ if !is_isolated => dropped.push(name.to_owned()),
+                Some((_, path)) => options.push(format!("{name}={}", copies::location(path, view))),
+                None if is_value_option(&option) => options.push(option),
+                None if trusts_plugins && name.starts_with("-D") => {
+                    options.push(copies::relocate_words(&option, view))
+                }
+                None => dropped.push(name.to_owned()),
             }
         }
         if !dropped.is_empty() {
-            omitted.insert(format!("these options in KAFKA_OPTS: {}", dropped.join(" ")));
+            omitted.insert(format!(
+                "these options in KAFKA_OPTS, of which --trust-plugins passes on a plugin's properties: {}",
+                dropped.join(" ")
+            ));
         }
         options
     }
@@ -123,6 +135,8 @@ impl Sandbox {
         settings.remove(CLEANER_BUFFER.0);
         // Apache Kafka ignores this address, so its removal omits nothing.
         settings.remove(KRAFT_BRIDGE_METRICS_ADDRESS);
+        // The value is a program, and Kerberos is not rehearsed.
+        settings.retain(|key, _| !key.ends_with("sasl.kerberos.kinit.cmd"));
         settings.retain(|key, value| {
             if is_relocated(key) || is_store(key) {
                 return true;

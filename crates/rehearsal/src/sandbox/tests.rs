@@ -238,21 +238,24 @@ fn each_custom_principal_builder_gets_a_listener() {
 }
 
 #[test]
-fn agents_and_jmx_ports_are_dropped_from_kafka_opts() {
-    let mut omitted = BTreeSet::new();
-    let options = sandbox(&nodes("")).jvm_options(
+fn only_allowed_options_of_kafka_opts_are_passed_on() {
+    let view = crate::copies::testing::view(
+        "KAFKA_OPTS",
         "-javaagent:x.jar=7071:x.yml -Dcom.sun.management.jmxremote.port=9999 -Dhttp.proxyHost=192.0.2.1 \
-         -Djava.security.auth.login.config=/etc/jaas.conf --add-opens a/b=c -Xlog:gc",
-        &mut omitted,
+         -Djava.security.auth.login.config=/etc/jaas.conf --add-opens a/b=c -Xlog:gc -Dmade.up=1 -Djute.maxbuffer=9",
     );
+    let (sandbox, mut omitted) = (sandbox(&nodes("")), BTreeSet::new());
+
+    let options = sandbox.jvm_options(&view, false, &mut omitted);
+    let trusted = sandbox.jvm_options(&view, true, &mut BTreeSet::new());
+
+    let known = "-Djava.security.auth.login.config=/copies/etc/jaas.conf --add-opens=a/b=c";
+    assert_eq!(options.join(" "), format!("{known} -Djute.maxbuffer=9"));
     assert_eq!(
-        options,
-        [
-            "-Djava.security.auth.login.config=/etc/jaas.conf",
-            "--add-opens=a/b=c"
-        ]
+        trusted.join(" "),
+        format!("{known} -Dmade.up=1 -Djute.maxbuffer=9")
     );
-    let dropped = "-javaagent:x.jar -Dcom.sun.management.jmxremote.port -Dhttp.proxyHost -Xlog:gc";
+    let dropped = "-javaagent:x.jar -Dcom.sun.management.jmxremote.port -Dhttp.proxyHost -Xlog:gc -Dmade.up";
     assert!(omitted.first().unwrap().ends_with(dropped), "{omitted:?}");
 }
 

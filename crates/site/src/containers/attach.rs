@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use anyhow::Context;
-use kraft_bridge_config::View;
+use kraft_bridge_config::{OperatorFiles, View};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::BrokerFile;
@@ -16,6 +16,7 @@ use kraft_bridge_tunnel::{Route, Target};
 
 use super::deployment::config_of;
 use super::{Deployment, Location, TaskContainer};
+use crate::files::copies;
 use crate::systemd::Fleet;
 
 /// The tunnel through a temporary container, if the cluster needs one. Dropping it removes that container.
@@ -33,13 +34,13 @@ impl Drop for Gateway {
 /// Gives a plan the copies of the brokers' files, and connects it to any containers until the result is dropped.
 pub fn attach(plan: &mut Plan) -> anyhow::Result<Gateway> {
     if let Some(fleet) = Fleet::load(plan)? {
-        plan.view = fleet.view(&plan.hosts(), None);
+        plan.view = fleet.view(&plan.hosts(), plan.operator_files()?);
     }
     let Some(deployment) = Deployment::load(plan)? else {
         return Ok(Gateway::default());
     };
     let gateway = deployment.gateway(&plan.containers(), plan.manifest.release)?;
-    plan.view = deployment.view(&plan.containers(), &gateway);
+    plan.view = deployment.view(&plan.containers(), plan.operator_files()?, &gateway);
     Ok(gateway)
 }
 
@@ -60,12 +61,10 @@ impl Deployment {
     }
 
     /// Returns the view that reads the brokers' files from `directory`, and connects through `gateway`.
-    pub fn view(&self, directory: &Path, gateway: &Gateway) -> View {
-        let brokers = self.brokers.values().rev();
-        let variables = brokers.flat_map(|broker| broker.environment.clone());
-        let mut view = View::container(vec![directory.join(Plan::VIEW)], variables.collect());
-        view.route = gateway.0.clone();
-        view
+    pub fn view(&self, directory: &Path, operator: OperatorFiles, gateway: &Gateway) -> View {
+        let brokers = self.brokers.iter();
+        let nodes = brokers.map(|(id, broker)| copies(directory, *id, broker.environment.clone()));
+        View::cluster(nodes.collect(), operator, gateway.0.clone())
     }
 
     /// Tries the target image and then the old one, because a rollback must not depend on the former.
@@ -85,9 +84,13 @@ impl Deployment {
     fn aliases(&self, directory: &Path) -> anyhow::Result<BTreeMap<Target, Target>> {
         let is_compose = matches!(self.location, Location::Compose(_));
         let (platform, mut aliases) = (self.location.platform(), BTreeMap::new());
-        let view = self.view(directory, &Gateway(Route::closed()));
+        let view = self.view(directory, OperatorFiles::default(), &Gateway(Route::closed()));
         for (id, broker) in &self.brokers {
-            let file = BrokerFile::load(&config_of(directory, broker), None, &view)?;
+            let file = BrokerFile::load(
+                &config_of(directory, broker),
+                None,
+                &view.of_node(*id).unwrap_or_default(),
+            )?;
             for (advertised, bound) in file.listeners()? {
                 if !needs_alias(&advertised, &bound, is_compose) {
                     continue;

@@ -4,20 +4,17 @@
 //! deployment.json   the Deployment
 //! NAME.properties   the configuration that the broker in this service or pod last had
 //! brokers/ID/       copies of the files that it names, at their paths in the container
-//! view/             the same for all brokers, as this process reads them; the lowest id takes precedence
 //! ```
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use itertools::Itertools;
-use kraft_bridge_files::atomic_file::parent;
 use kraft_bridge_plan::Plan;
 
 use super::inspect::Inspected;
 use super::{Broker, Cluster, Deployment, Location, Platform};
-use crate::files::{below, copy_of, create_directories, read, update};
+use crate::files::{copy_of, read, update};
 
 const DEPLOYMENT: &str = "deployment.json";
 /// The timeout of the commands that have no `--hook-timeout`.
@@ -71,14 +68,6 @@ impl Deployment {
     pub fn save(&self, directory: &Path, inspected: &[Inspected]) -> anyhow::Result<bool> {
         for found in inspected {
             update(&config_of(directory, &found.broker), &found.config)?;
-        }
-        let files = self.brokers.values().flat_map(|broker| &broker.files);
-        for (path, file) in files.unique_by(|(path, _)| *path) {
-            // A path such as `bin/../config/file` also needs the directories that it passes through.
-            for passed in parent(path).ancestors() {
-                create_directories(&below(directory.join(Plan::VIEW), passed))?;
-            }
-            update(&below(directory.join(Plan::VIEW), path), &file.content)?;
         }
         for (id, broker) in &self.brokers {
             for (path, file) in &broker.files {

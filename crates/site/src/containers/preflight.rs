@@ -1,7 +1,5 @@
 //! The checks of a plan that only containers need.
 
-use std::path::Path;
-
 use itertools::Itertools;
 use kraft_bridge_config::keys::SSL_KEYSTORE_LOCATION;
 use kraft_bridge_config::keystore::{covers_host, load_key_store, pem_certificates};
@@ -17,7 +15,6 @@ use kraft_bridge_terminal::error_message;
 use super::check::check_workload;
 use super::inspect::{Inspected, inspect};
 use super::{Cluster, Platform};
-use crate::files::copy_of;
 use crate::process::concurrently;
 
 /// Inspects the running brokers among the containers whose names are selected, and orders them by id.
@@ -74,8 +71,7 @@ impl Cluster<'_> {
         }
         if manifest.method == Method::Online {
             // The checks of the files report an invalid one.
-            let file =
-                |node| Properties::load(&self.plan.config(node, Stage::Migration), &self.plan.view).ok();
+            let file = |node| self.plan.load_config(node, Stage::Migration).ok();
             findings.extend(
                 manifest
                     .brokers()
@@ -130,15 +126,10 @@ impl Cluster<'_> {
             .ok()?
             .tls
             .filter(|tls| tls.verify_host_name)?;
-        let file = Properties::load(&plan.config(node, Stage::Final), &plan.view).ok()?;
+        let file = plan.load_config(node, Stage::Final).ok()?;
         let config = KafkaConfig::decode(file.clone()).ok()?;
         let listener = file.for_listener(config.listeners.controller_names.first()?);
-        let finding = missing_name(
-            &listener,
-            &plan.containers(),
-            *self.template_entry(node.id).0,
-            host,
-        )?;
+        let finding = missing_name(&listener, *self.template_entry(node.id).0, host)?;
         if !plan.manifest.accepted.iter().any(|it| it.covers(&finding)) {
             return Some(finding);
         }
@@ -163,10 +154,9 @@ fn image_blocker(image: &str, error: &anyhow::Error) -> Finding {
 }
 
 /// Reports that the copy of `broker`'s key store does not name `host`. A node task reports one that does not open.
-fn missing_name(listener: &Properties, directory: &Path, broker: NodeId, host: &str) -> Option<Finding> {
+fn missing_name(listener: &Properties, broker: NodeId, host: &str) -> Option<Finding> {
     let location = listener.get(SSL_KEYSTORE_LOCATION)?;
-    let mut store = ClientTls::decode(listener).ok()?.identity?;
-    store.path = copy_of(directory, broker, location.as_ref());
+    let store = ClientTls::decode(listener).ok()?.identity?;
     let is_named = covers_host(pem_certificates(&load_key_store(&store).ok()?.0).first()?, host);
     let problem = format!("the certificate in {location} of broker {broker} does not name {host}");
     (!is_named).then(|| Code::ControllerNotInCertificate.at(host, problem))
@@ -183,6 +173,8 @@ fn unreachable_broker(id: NodeId, file: &Properties) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use std::fs;
+
+    use kraft_bridge_config::View;
 
     use super::*;
 
@@ -208,15 +200,18 @@ mod tests {
     fn certificate_of_the_broker_must_name_the_controller() {
         let directory = tempfile::tempdir().unwrap();
         let key = rcgen::generate_simple_self_signed(["kafka".to_owned()]).unwrap();
-        fs::create_dir_all(directory.path().join("brokers/1")).unwrap();
         fs::write(
-            directory.path().join("brokers/1/key.pem"),
+            directory.path().join("key.pem"),
             key.signing_key.serialize_pem() + &key.cert.pem(),
         )
         .unwrap();
-        let file = Properties::default()
-            .with_overrides([(SSL_KEYSTORE_LOCATION, "/key.pem"), ("ssl.keystore.type", "PEM")]);
-        let code = |host| missing_name(&file, directory.path(), NodeId(1), host).map(|it| it.code);
+        let key = directory.path().join("key.pem");
+        let keys = [
+            (SSL_KEYSTORE_LOCATION, key.to_str().unwrap()),
+            ("ssl.keystore.type", "PEM"),
+        ];
+        let file = Properties::default().with_overrides(keys).resolved(&View::LOCAL);
+        let code = |host| missing_name(&file, NodeId(1), host).map(|it| it.code);
 
         assert_eq!(code("kafka"), None);
         assert_eq!(code("controller-3000"), Some(Code::ControllerNotInCertificate));

@@ -33,7 +33,7 @@ wait $pid; printf $? >"$1/status""#;
 /// # Errors
 ///
 /// Fails if the rehearsal cannot be run, or is interrupted by a signal.
-pub fn rehearse(cluster: &Cluster<'_>, is_json: bool) -> anyhow::Result<bool> {
+pub fn rehearse(cluster: &Cluster<'_>, trusts_plugins: bool, is_json: bool) -> anyhow::Result<bool> {
     let (&id, broker) = cluster
         .deployment
         .brokers
@@ -61,7 +61,7 @@ pub fn rehearse(cluster: &Cluster<'_>, is_json: bool) -> anyhow::Result<bool> {
             cluster.image_fix(Program::KafkaNew)
         )
     })?;
-    let script = workload.environment_script() + &script(&trial, &root, &libs, is_json);
+    let script = workload.environment_script() + &script(&trial, &root, &libs, trusts_plugins, is_json);
     files.insert("run".into(), script.into_bytes());
     transfer::upload(&trial.exec, &root, &files)?;
 
@@ -94,7 +94,7 @@ pub fn rehearse(cluster: &Cluster<'_>, is_json: bool) -> anyhow::Result<bool> {
 }
 
 /// Returns the commands that run the rehearsal. Confluent's images have no directory named `libs`.
-fn script(trial: &TaskContainer, root: &Path, libs: &Path, is_json: bool) -> String {
+fn script(trial: &TaskContainer, root: &Path, libs: &Path, trusts_plugins: bool, is_json: bool) -> String {
     let program = command_line(&bundle::command(&trial.bundle));
     let color = if Terminal::stdout().color {
         "export CLICOLOR_FORCE=1\n"
@@ -102,8 +102,9 @@ fn script(trial: &TaskContainer, root: &Path, libs: &Path, is_json: bool) -> Str
         ""
     };
     let (root, libs, format) = (quoted(root), quoted(libs), if is_json { " --json" } else { "" });
+    let trust = if trusts_plugins { " --trust-plugins" } else { "" };
     format!(
-        "{color}ln -s {libs} {root}/libs\nexec {program} rehearse {root}/plan --checked --kafka-home {root}{format}\n"
+        "{color}ln -s {libs} {root}/libs\nexec {program} rehearse {root}/plan --checked --kafka-home {root}{trust}{format}\n"
     )
 }
 

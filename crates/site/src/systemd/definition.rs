@@ -1,7 +1,7 @@
 //! Decides what a node's unit runs.
 
 use anyhow::Context;
-use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -66,7 +66,7 @@ impl Fleet {
             Some(_) if self.keeps_unit(node) => Role::AdoptedController { uses_zookeeper },
             Some(controller) => Role::Controller(Controller {
                 port_offset: controller.port_offset,
-                directories: log_dir_paths(&KafkaConfig::decode(Properties::load(&config, &plan.view)?)?),
+                directories: log_dir_paths(&KafkaConfig::decode(plan.load_config(node, stage)?)?),
                 copies: (*remote != broker.remote).then(|| {
                     broker
                         .files

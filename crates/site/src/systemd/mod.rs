@@ -17,12 +17,11 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use kraft_bridge_config::View;
-use kraft_bridge_files::atomic_file::parent;
+use kraft_bridge_config::{OperatorFiles, View};
 use kraft_bridge_node::host::archive::Archive;
 use kraft_bridge_node::host::{Broker, SurveyedNode, environment};
 use kraft_bridge_observe::journal::read_json;
-use kraft_bridge_plan::{Node, Plan, Program};
+use kraft_bridge_plan::{Plan, Program};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_tunnel::Route;
 use serde::{Deserialize, Serialize};
@@ -30,7 +29,7 @@ use serde::{Deserialize, Serialize};
 pub use self::discover::{Access, Discovery};
 pub use self::preflight::HostChanges;
 pub(crate) use self::site::Systemd;
-use crate::files::{copy_of, create_directories, update};
+use crate::files::{copies, copy_of, update};
 use crate::remote::Remote;
 
 const FLEET: &str = "hosts.json";
@@ -142,27 +141,11 @@ impl Fleet {
         self.brokers.iter().chain(&self.adopted)
     }
 
-    /// Returns the files and variables of a process, by default the first broker's, from their copies in `directory`.
-    pub fn view(&self, directory: &Path, node: Option<NodeId>) -> View {
-        let Some((id, process)) = self.processes().find(|(id, _)| node.is_none_or(|it| it == *id)) else {
-            return View::LOCAL;
-        };
-        // The plan's clients can need a store that only a node with the controller listener names.
-        let others = self.processes().map(|(id, _)| id).filter(|_| node.is_none());
-        let mut view = View::container(
-            [id].into_iter()
-                .chain(others)
-                .map(|id| copy_of(directory, id, "/".as_ref()))
-                .collect(),
-            environment::of_broker(process),
-        );
-        view.route = Route::DIRECT;
-        view
-    }
-
-    /// Returns the view of the broker that a node is, or is modeled on.
-    pub fn view_of(&self, plan: &Plan, node: &Node) -> View {
-        self.view(&plan.hosts(), Some(self.template(plan, node)))
+    /// Returns the files and variables of the processes, from their copies in `directory`.
+    pub fn view(&self, directory: &Path, operator: OperatorFiles) -> View {
+        let processes = self.processes();
+        let nodes = processes.map(|(id, process)| copies(directory, id, environment::of_broker(process)));
+        View::cluster(nodes.collect(), operator, Route::DIRECT)
     }
 
     /// Unpacks a release into an empty directory of this host, and returns its home.
@@ -175,10 +158,6 @@ impl Fleet {
     fn add_node(&mut self, directory: &Path, remote: &Remote, found: &SurveyedNode) -> anyhow::Result<()> {
         update(&config_of(directory, found.id), &found.config.0)?;
         for (path, content) in &found.files {
-            // A path such as `bin/../config/file` also needs the directories that it passes through.
-            parent(path)
-                .ancestors()
-                .try_for_each(|it| create_directories(&copy_of(directory, found.id, it)))?;
             update(&copy_of(directory, found.id, path), &content.0)?;
         }
         let nodes = if found.is_broker {

@@ -71,6 +71,10 @@ pub(crate) fn refresh_plan(
         "the image cannot change during the hand-over; first complete `kraft-bridge apply PLAN`, if necessary with \
          `--accept hand-over-unavailable`"
     );
+    if plan.manages_nodes() {
+        // A plan of version 0.3.0 lacks the record, which must not include what this refresh reads from the nodes.
+        plan.save_operator_files(&plan.operator_files()?)?;
+    }
     let mut log_dir = request.controller_log_dir.clone();
     let has_new_containers = containers::refresh(&plan, &request.images, &mut log_dir)?;
     let mut hosts = HostRefresh::begin(&plan, &request.hosts)?;

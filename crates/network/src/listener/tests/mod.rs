@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::TestClient;
-use kraft_bridge_config::{KafkaConfig, ListenerConfig, ListenerLimits, Properties};
+use kraft_bridge_config::{KafkaConfig, ListenerConfig, ListenerLimits, Properties, View};
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::ScramCredential;
 use kraft_bridge_metadata::records::ScramMechanism;
@@ -49,7 +49,9 @@ fn node(security: &str, extra: &str) -> KafkaConfig {
          controller.quorum.voters=1@127.0.0.1:9093\nlisteners=CONTROLLER://127.0.0.1:0\n\
          listener.security.protocol.map=CONTROLLER:{security}\n{extra}\n"
     );
-    let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
+    let properties = Properties::decode(Path::new("server.properties"), text.as_bytes())
+        .unwrap()
+        .resolved(&View::LOCAL);
     KafkaConfig::decode(properties).unwrap()
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kraft_bridge_config::{ClientConfig, ClientTls, ListenerConfig, Properties};
+use kraft_bridge_config::{ClientConfig, ClientTls, ListenerConfig, Properties, View};
 use kraft_bridge_protocol::rpc::{ApiVersionsRequest, ErrorCode};
 
 use super::{STORE_PASSWORD, TestClient, config, open, server_stores, store};
@@ -24,7 +24,9 @@ fn client_tls(identity: Option<&str>) -> ClientTls {
             store(name)
         );
     }
-    let properties = Properties::decode(Path::new("client.properties"), text.as_bytes()).unwrap();
+    let properties = Properties::decode(Path::new("client.properties"), text.as_bytes())
+        .unwrap()
+        .resolved(&View::LOCAL);
     ClientConfig::decode(&properties).unwrap().tls.unwrap()
 }
 

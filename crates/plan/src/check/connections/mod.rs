@@ -162,7 +162,10 @@ impl<'a> Connections<'a> {
             self.findings
                 .push(error_finding(Code::ConfigFileInvalid, path, error))
         };
-        let properties = Properties::load(path, view).inspect_err(invalid).ok()?;
+        let properties = Properties::read(path)
+            .inspect_err(invalid)
+            .ok()?
+            .resolved_for_client(view);
         let keys = [SECURITY_PROTOCOL, SASL_MECHANISM, SASL_JAAS_CONFIG];
         let config = match ClientConfig::decode(&properties) {
             Err(error) if properties.is_about_reference(&error) => {

@@ -81,11 +81,11 @@ impl Draft {
         Ok(files)
     }
 
-    fn original(&self, files: &NodeFiles) -> Option<BrokerFile> {
+    fn original(&self, id: NodeId, files: &NodeFiles) -> Option<BrokerFile> {
         Some(BrokerFile::new(
             files.stages.get(&Stage::Original)?.clone(),
             self.jaas_file.as_deref(),
-            &self.view,
+            self.view.of_node(id).as_ref().unwrap_or(&self.view),
         ))
     }
 
@@ -93,7 +93,10 @@ impl Draft {
     pub(super) fn planned_brokers(&self, cluster: &LegacyCluster) -> Result<Vec<Broker>, GenerateError> {
         let brokers = self.manifest.brokers().filter_map(|node| {
             let files = &self.nodes[&node.id];
-            let (file, written) = (self.original(files)?, files.stages[&Stage::Final].values());
+            let (file, written) = (
+                self.original(node.id, files)?,
+                files.stages[&Stage::Final].values(),
+            );
             let dynamic = static_dynamic_configs(cluster, node.id, &file.resolved).into_iter();
             let dynamic = dynamic.filter_map(|(key, value)| {
                 // A reference is a manual edit.
@@ -153,7 +156,7 @@ impl Draft {
         }
         let mut brokers = Vec::new();
         for (id, files) in self.nodes.iter().filter(|(id, _)| !removed.contains(id)) {
-            let Some(file) = self.original(files) else {
+            let Some(file) = self.original(*id, files) else {
                 continue;
             };
             let has_not_moved = |old: &&Broker| {

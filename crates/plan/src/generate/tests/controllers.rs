@@ -31,7 +31,7 @@ fn every_client_of_the_controller_listener_is_a_super_user() {
     let admin = ClientConfig::decode(&read(&generated.controller_client)).unwrap();
     for controller in [config(3000, Migration), config(3000, Final)] {
         let listener = controller.controller_listeners().unwrap().remove(0);
-        assert_eq!(listener.tls.unwrap().identity.path, Path::new("/b1.jks"));
+        assert_eq!(listener.tls.unwrap().identity.file.to_string(), "/b1.jks");
         let users = listener.sasl.unwrap().plain_users;
         for client in clients.iter().chain([&admin]) {
             let Some(SaslCredentials::Password(login)) = &client.credentials else {

@@ -221,7 +221,7 @@ fn add_mounts(part: &mut Value, definition: &Definition, directory: &Path) -> Fi
     }
     let mut files = Files::new();
     for (path, content) in &definition.files {
-        let source = crate::files::below(directory.to_owned(), path);
+        let source = kraft_bridge_config::below(directory, path);
         let [from, to] = [&source, path].map(|it| escape(&it.to_string_lossy()));
         push(
             &mut part["volumes"],

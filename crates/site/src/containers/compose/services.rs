@@ -79,7 +79,17 @@ pub(super) fn manage(
         mounts: project.store(service, workload)?,
         needs_bundle,
         health_port: has_check
-            .then(|| first_port(&workload.config, &cluster.plan.view))
+            .then(|| {
+                first_port(
+                    &workload.config,
+                    cluster
+                        .plan
+                        .view
+                        .of_node(workload.node)
+                        .as_ref()
+                        .unwrap_or(&cluster.plan.view),
+                )
+            })
             .transpose()?,
     };
     // A return to ZooKeeper needs the dependencies that the final stage has dropped.
