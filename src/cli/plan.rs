@@ -181,6 +181,8 @@ impl Plan {
         let (images, location) = (self.containers.image.clone(), self.containers.open()?);
         let request = PlanRequest {
             view: View::LOCAL,
+            accepted: self.accept.clone(),
+            claims: Vec::new(),
             options: Options {
                 controllers: distinct(self.controller)?,
                 controller_kind: self.controllers,

@@ -6,6 +6,7 @@ pub mod containers;
 mod exchange;
 pub mod files;
 mod hook;
+pub mod identity;
 mod local;
 mod manual;
 mod options;

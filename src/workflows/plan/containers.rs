@@ -7,7 +7,7 @@ use std::path::{self, Path, PathBuf};
 use anyhow::{anyhow, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::{Properties, has_zookeeper_credentials};
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Acceptance, Code};
 use kraft_bridge_files::atomic_file::{FileError, replace_with_mode};
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::generate::{BrokerFile, Options};
@@ -19,6 +19,7 @@ use kraft_bridge_site::containers::images::{ImageChoice, Images};
 use kraft_bridge_site::containers::inspect::Inspected;
 use kraft_bridge_site::containers::{CONTROLLER_VOLUME, Deployment, Gateway, Location, running_brokers};
 use kraft_bridge_site::files::copy_of;
+use kraft_bridge_site::identity;
 use kraft_bridge_terminal::error_message;
 
 use super::controllers::{dedicated_ids, free_port};
@@ -31,6 +32,9 @@ pub(super) fn create(
     directory: &Path,
 ) -> anyhow::Result<(Plan, NewPlan, Gateway)> {
     let (deployment, inspected) = discover(request, location)?;
+    request.claims = inspected.iter().map(Inspected::claim).collect();
+    let mut doubts = Vec::from_iter(identity::contradiction(&request.claims));
+    identity::require_accepted(&doubts, &request.accepted)?;
     let temporary = write::staging(directory)?;
     let staged = temporary.path().join("containers");
     deployment.save(&staged, &inspected)?;
@@ -47,6 +51,7 @@ pub(super) fn create(
     // A controller's container gets the files of a broker's.
     let findings = &mut new.generated.findings;
     findings.retain(|it| it.code != Code::ControllerFilesRequired);
+    findings.append(&mut doubts);
     let mut plan = write::write(directory, &new, request, Some(&staged))?;
     plan.view = deployment.view(&plan.containers(), plan.operator_files()?, &gateway);
     Ok((plan, new, gateway))
@@ -189,6 +194,7 @@ fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
 pub(super) fn refresh(
     plan: &Plan,
     images: &[ImageChoice],
+    accepted: &[Acceptance],
     controller_log_dir: &mut Option<String>,
 ) -> anyhow::Result<bool> {
     let Some(mut deployment) = Deployment::load(plan)? else {
@@ -211,7 +217,15 @@ pub(super) fn refresh(
         let mut files = deployment.brokers.values().flat_map(|it| it.files.values());
         !files.any(|file| file.content == own)
     });
+    let known = Vec::from_iter(deployment.brokers.values().map(|broker| broker.name.clone()));
     let (directory, inspected) = (plan.containers(), add_brokers(&mut deployment)?);
+    let claims = inspected
+        .iter()
+        .map(|found| found.claim().known_if(known.contains(&found.broker.name)));
+    identity::require_accepted(
+        identity::contradiction(&claims.collect_vec()).as_slice(),
+        accepted,
+    )?;
     let has_changed = deployment.save(&directory, &inspected)?;
     if !is_explicit
         && let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))

@@ -9,6 +9,7 @@ use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_config::legacy::listener_protocols;
 use kraft_bridge_config::{OperatorFiles, Properties, has_zookeeper_credentials, inter_broker_name};
+use kraft_bridge_diagnostics::{Acceptance, Finding, accept};
 use kraft_bridge_files::atomic_file::replace;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -20,7 +21,8 @@ use kraft_bridge_plan::{Host, Manifest, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 use kraft_bridge_site::files::copy_of;
-use kraft_bridge_site::systemd::{Access, Discovery, Fleet, config_of};
+use kraft_bridge_site::identity::registrations;
+use kraft_bridge_site::systemd::{Access, Discovery, Fleet, NamedBy, config_of};
 use kraft_bridge_terminal::error_message;
 
 use super::controllers::{dedicated_ids, free_port};
@@ -65,10 +67,11 @@ pub(super) fn create(
         path::absolute(directory)?.join("hosts"),
     );
     let from = staged.to_string_lossy();
-    let mut discovery = Discovery::begin(fleet, &staged)?;
+    let mut discovery = Discovery::begin(fleet, &staged, &request.accepted)?;
     let mut new = discover(request, &mut discovery, &staged)
         .map_err(|error| anyhow!(error_message(&error).replace(&format!("{from}/"), "")))?;
     new.forget_given_files(&staged, &target);
+    new.generated.findings.append(&mut discovery.findings);
     discovery.fleet.save(&staged)?;
     let mut plan = write::write(directory, &new, request, Some(&staged))?;
     plan.view = discovery.fleet.view(&plan.hosts(), plan.operator_files()?);
@@ -77,15 +80,22 @@ pub(super) fn create(
 
 fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path) -> anyhow::Result<NewPlan> {
     discovery.add_named()?;
-    discovery.add_controllers(request.options.controllers.values().map(|it| it.host.as_str()))?;
+    discovery.add_controllers(
+        request.options.controllers.values().map(|it| it.host.as_str()),
+        NamedBy::Operator,
+    )?;
     let (mut files, mut jaas) = read_nodes(request, discovery, staged)?;
     if !has_begun(&files) || !discovery.fleet.has_peers() {
         let cluster = read_cluster(request, &files, jaas.as_deref())?;
         let config = Properties::load(&request.broker_configs[0], &request.view)?;
-        discovery.add_cluster(cluster.cluster_id.as_deref(), &registered(&cluster, &config)?)?;
+        discovery.add_cluster(
+            cluster.cluster_id.as_deref(),
+            &registered(&cluster, &config)?,
+            &registrations(&cluster),
+        )?;
         // Controllers create this znode before any broker names them, and often run beside ZooKeeper.
         if cluster.migration.is_some() && !has_begun(&files) {
-            discovery.add_controllers(zookeeper_hosts(&config).iter().map(|it| &**it))?;
+            discovery.add_controllers(zookeeper_hosts(&config).iter().map(|it| &**it), NamedBy::Node)?;
         }
         (files, jaas) = read_nodes(request, discovery, staged)?;
         if !has_begun(&files) {
@@ -94,6 +104,8 @@ fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path)
                 request.options.controllers = propose(discovery, &cluster, &config)?;
             }
         }
+    } else if discovery.has_new_brokers() {
+        discovery.require_registered(&registrations(&read_cluster(request, &files, jaas.as_deref())?))?;
     }
     let version = discovery
         .fleet
@@ -170,7 +182,7 @@ fn read_nodes(
         return Ok((files, jaas));
     };
     let configured = Adoption::new(&files, node).controllers(&request.view);
-    discovery.add_controllers(configured.iter().map(|(_, it)| it.host.as_str()))?;
+    discovery.add_controllers(configured.iter().map(|(_, it)| it.host.as_str()), NamedBy::Node)?;
     read_files(request, &discovery.fleet, directory)
 }
 
@@ -292,7 +304,11 @@ pub(super) struct HostRefresh {
 impl HostRefresh {
     /// Surveys the known hosts, because the rest of a refresh needs the current stores to connect. This only adds facts
     /// about the cluster and the archives, so the plan stays valid if the rest fails.
-    pub(super) fn begin(plan: &Plan, options: &HostOptions) -> anyhow::Result<HostRefresh> {
+    pub(super) fn begin(
+        plan: &Plan,
+        options: &HostOptions,
+        accepted: &[Acceptance],
+    ) -> anyhow::Result<HostRefresh> {
         let mut refresh = HostRefresh {
             discovery: None,
             has_changed: false,
@@ -312,8 +328,10 @@ impl HostRefresh {
         let jaas = |fleet: &Fleet| fs::read(zookeeper_jaas(fleet, &plan.hosts())?).ok();
         // A file that differs from the broker's is from --zookeeper-jaas.
         let is_copy = fs::read(plan.zookeeper_jaas()).is_ok_and(|own| Some(own) == jaas(&fleet));
-        let discovery = refresh.discovery.insert(Discovery::begin(fleet, &plan.hosts())?);
-        discovery.add_cluster(Some(&plan.manifest.cluster_id), &BTreeMap::new())?;
+        let discovery = refresh
+            .discovery
+            .insert(Discovery::begin(fleet, &plan.hosts(), accepted)?);
+        discovery.update_known(&plan.manifest.cluster_id)?;
         if let Some(content) = jaas(&discovery.fleet).filter(|_| is_copy) {
             replace(&plan.zookeeper_jaas(), &content)?;
         }
@@ -346,12 +364,23 @@ impl HostRefresh {
         };
         let mut hosts = registered(cluster, &Properties::load(&plan.old_config(), &plan.view)?)?;
         hosts.retain(|id, _| !plan.manifest.removed_brokers.contains(id));
-        discovery.add_cluster(Some(&plan.manifest.cluster_id), &hosts)?;
+        discovery.add_cluster(Some(&plan.manifest.cluster_id), &hosts, &registrations(cluster))?;
         let new = hosts.into_keys().filter(|id| plan.manifest.node(*id).is_none());
         let files = new
             .map(|id| broker_file(&discovery.fleet, &plan.hosts(), id))
             .try_collect()?;
         self.save(plan).map(|_| files)
+    }
+
+    /// Returns the doubts about new nodes that the operator has accepted.
+    pub(super) fn findings(&self, accepted: &[Acceptance]) -> Vec<Finding> {
+        let mut findings = Vec::from_iter(
+            self.discovery
+                .iter()
+                .flat_map(|discovery| discovery.findings.clone()),
+        );
+        accept(&mut findings, accepted);
+        findings
     }
 
     pub(super) fn place(&mut self, manifest: &Manifest) -> anyhow::Result<()> {

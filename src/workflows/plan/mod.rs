@@ -33,6 +33,7 @@ use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
 use kraft_bridge_site::containers::{Gateway, Location};
+use kraft_bridge_site::identity::{self, Claim};
 
 pub(crate) use self::hosts::HostOptions;
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
@@ -58,6 +59,10 @@ pub(crate) struct PlanRequest {
     pub(crate) has_release: bool,
     pub(crate) options: Options,
     pub(crate) clients: ClientOptions,
+    /// All values of `--accept`. Those in `options` are only the ones that the plan keeps.
+    pub(crate) accepted: Vec<Acceptance>,
+    /// The brokers that were found in containers, which are not an option.
+    pub(crate) claims: Vec<Claim>,
     /// The brokers' files and network, which are not an option.
     pub(crate) view: View,
 }
@@ -101,7 +106,6 @@ pub(crate) fn create_plan(
     location: Option<Location>,
     directory: &Path,
 ) -> anyhow::Result<Summary> {
-    let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
     write::check_unused(directory)?;
     let (mut plan, new, _gateway) = match (location, request.hosts.access.take()) {
@@ -111,7 +115,7 @@ pub(crate) fn create_plan(
         _ => create(&request, directory)?,
     };
     let (generated, adopted_in) = (new.generated, new.adopted_in);
-    plan.manifest.accepted = accepted;
+    plan.manifest.accepted = request.accepted;
     let source = request.from.map(|from| Source::new(from, &plan.view));
     let mut report = check_plan_with(&plan, source, &[]).with_context(|| {
         format!(
@@ -215,6 +219,10 @@ fn generate(
     let first = request.broker_configs.first().context("pass --broker-config")?;
     let mut source = source(first, request.from.clone(), zookeeper_jaas, view)?;
     let mut cluster = source.read()?.cluster;
+    let mut doubts = identity::unregistered(&request.claims, &identity::registrations(&cluster));
+    // A capture need not have the registrations.
+    doubts.retain(|_| request.from.is_none());
+    identity::require_accepted(&doubts, &request.accepted)?;
     if !cluster.undecrypted_passwords.is_empty() {
         // Only the cluster shows which broker a file with a generated id belongs to.
         source.password_encoder = Generator::new(files.clone(), &cluster)?.password_encoder();
@@ -252,7 +260,9 @@ fn generate(
     let reported = reported.collect();
     let mut random = [0; 32];
     getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
-    Ok(generator.generate(&request.options, &reported, random)?)
+    let mut generated = generator.generate(&request.options, &reported, random)?;
+    generated.findings.append(&mut doubts);
+    Ok(generated)
 }
 
 fn require_zookeeper_mode(running: &RunningConfigs) -> anyhow::Result<()> {

@@ -7,6 +7,14 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a host cannot be reached, or a node cannot be installed or started on it",
         impact: "the migration would fail after it has begun",
         fix: "correct the cause that the finding names";
+    NodeNotConfirmed = "node-not-confirmed", Blocker(ByCode),
+        summary: "a process looks like a node of the cluster, but contradicts the other nodes or is not registered",
+        impact: "if another service has started it, that service would choose the settings of the plan",
+        fix: "stop any process that is not part of the cluster, and wait for a broker that is starting. If all are the \
+            cluster's nodes, add `--accept node-not-confirmed`",
+        note: "`plan` writes nothing until the doubt is resolved. It compares the users and `zookeeper.connect` of the \
+            nodes before it connects, and then the brokers' ports with their registrations",
+        is_for_one_run: true;
     UnitNeedsReview = "unit-needs-review", Blocker(ByCode),
         summary: "a broker's unit runs scripts whose effects are unknown",
         impact: "the broker may fail at a later start, such as after a reboot or once ZooKeeper is stopped",

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::slice;
 
 use itertools::Itertools;
 use kraft_bridge_protocol::endpoint::is_loopback;
 
 use super::model::{Broker, Controller, Definition};
-use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION, REMOVED};
+use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION};
 use crate::kafka::references::relocate;
 use crate::kafka::variables::{
     HEAP, JMX, JMX_PORT, LOG_DIR, LOGGING, OPTIONS, RMI_HOST, TUNING, Variables, controller_heap,
-    is_exportable, variable_of,
+    from_options, is_exportable, is_modern, joined_options,
 };
 
 pub(super) const JAAS: &str = "-Djava.security.auth.login.config=";
@@ -53,18 +54,20 @@ pub fn of_broker(broker: &Broker) -> Variables {
             && !starts_with_any(name, &TRANSIENT_PREFIXES)
     });
     // A script can also set a variable without exporting it.
-    let exported = BTreeSet::from_iter(options(&broker.variables));
-    let mut previous = None;
-    for option in broker.options.iter().filter(|it| !exported.contains(it.as_str())) {
-        if option.starts_with('-') {
-            let is_own_log = option.starts_with("-Xlog") && !option.contains("kafkaServer-gc.log");
-            previous = variable_of(option)
-                .or(option.starts_with(JMX_PORT).then_some(JMX))
-                .or(is_own_log.then_some(GC_LOG));
-        }
-        if let Some(name) = previous {
-            *variables.entry(name.to_owned()).or_default() += &format!(" {option}");
-        }
+    let exported = joined_options(options(&broker.variables));
+    let mut added = joined_options(broker.options.iter().map(String::as_str));
+    added.retain(|option| !exported.contains(option));
+    let is_own_log = |option: &&String| {
+        option.starts_with("-Xlog")
+            && !option.contains("kafkaServer-gc.log")
+            && from_options(slice::from_ref(option)).is_empty()
+    };
+    let logs = added
+        .iter()
+        .filter(is_own_log)
+        .map(|option| (GC_LOG.to_owned(), option.clone()));
+    for (name, options) in from_options(&added).into_iter().chain(logs) {
+        *variables.entry(name).or_default() += &format!(" {options}");
     }
     edit_options(&mut variables, |option| {
         match option.strip_prefix(JAAS) {
@@ -176,21 +179,18 @@ pub(super) fn updated(broker: &Broker, unit: Variables) -> Broker {
 
 /// Removes the options that Java 17 rejects.
 pub(super) fn modernize(variables: &mut Variables) {
-    edit_options(variables, |option| {
-        let name = option
-            .strip_prefix("-XX:")
-            .and_then(|it| it.split('=').next())
-            .unwrap_or_default();
-        (!REMOVED.iter().any(|part| name.contains(part))).then(|| option.to_owned())
-    });
+    edit_options(variables, |option| is_modern(option).then(|| option.to_owned()));
 }
 
 /// Returns the JVM options in the variables.
 pub(super) fn options(variables: &Variables) -> impl Iterator<Item = &str> {
+    option_variables(variables).flat_map(|(_, value)| value.split_whitespace())
+}
+
+/// Returns the variables that hold JVM options.
+pub(super) fn option_variables(variables: &Variables) -> impl Iterator<Item = (&str, &String)> {
     let names = READ_BY_JAVA.iter().chain(&READ_BY_SCRIPT);
-    names
-        .filter_map(|name| variables.get(*name))
-        .flat_map(|value| value.split_whitespace())
+    names.filter_map(|name| Some((*name, variables.get(*name)?)))
 }
 
 /// Returns the ports of the agents and of JMX.

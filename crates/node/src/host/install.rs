@@ -12,9 +12,10 @@ use kraft_bridge_files::handle;
 use nix::unistd;
 use serde::{Deserialize, Serialize};
 
+use super::account::Account;
 use super::archive::Archive;
 use super::ledger::{File, Kind, Ledger};
-use super::model::{Account, BRIDGE_HOME, Content, Definition, Software};
+use super::model::{BRIDGE_HOME, Content, Definition, Software};
 use super::systemctl::output;
 
 /// Installs what a definition lacks. The archive of a missing release must follow the request.

@@ -15,13 +15,14 @@ use kraft_bridge_files::atomic_file::{
 use kraft_bridge_files::handle;
 use serde::{Deserialize, Serialize};
 
-use super::model::{Account, Broker, Content, Definition, KnownController, UNITS};
+use super::account::Account;
+use super::model::{Broker, Content, Definition, KnownController, UNITS};
 use super::render::HOLD_DROP_IN;
 use super::systemctl::parse_environment_file;
 use crate::kafka::variables::Variables;
 
 /// The path of the ledger on each host.
-pub(super) const LEDGER: &str = "/var/lib/kraft-bridge/changes.json";
+pub const LEDGER: &str = "/var/lib/kraft-bridge/changes.json";
 
 /// A file to write.
 pub(super) struct File {

@@ -7,6 +7,7 @@
 //! They run as root, as `kraft-bridge run-task --host`, and need no plan. A request is one line of JSON, which an
 //! archive can follow. Every task can be repeated after an interruption.
 
+mod account;
 pub mod archive;
 mod check;
 mod class_path;
@@ -35,11 +36,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use self::account::Account;
 pub use self::check::{Check, Readiness};
 pub use self::install::Install;
-pub use self::model::{
-    Account, Broker, Content, Controller, Definition, KnownController, Role, Software, Unit,
-};
+pub use self::ledger::LEDGER;
+pub use self::model::{Broker, Content, Controller, Definition, KnownController, Role, Software, Unit};
 pub use self::service::{Finish, Start, Stop};
 pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
 

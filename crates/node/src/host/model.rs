@@ -5,15 +5,13 @@ use std::fmt;
 use std::path::{Component, Path, PathBuf};
 use std::str::FromStr;
 
-use anyhow::Context;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kraft_bridge_files::user::User;
 use kraft_bridge_plan::Host;
 use kraft_bridge_protocol::NodeId;
-use nix::unistd;
 use serde::{Deserialize, Serialize};
 
+use super::account::Account;
 use super::archive::Archive;
 use crate::kafka::variables::Variables;
 
@@ -83,14 +81,6 @@ pub struct Unit {
     pub(super) variables: Variables,
     /// The directives for the properties of the process that a script has changed, such as the user.
     pub(super) directives: Vec<(String, String)>,
-}
-
-/// The names of a user and its group, whose ids can differ between hosts.
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub struct Account {
-    /// The user's name.
-    pub user: String,
-    pub(super) group: String,
 }
 
 /// A node, and what it is to run.
@@ -220,46 +210,6 @@ impl Definition {
     pub(super) fn directories(&self) -> Vec<PathBuf> {
         let all = |controller: &Controller| [&controller.directories[..], &[self.logs()]].concat();
         self.controller().map(all).unwrap_or_default()
-    }
-}
-
-impl Account {
-    pub(super) fn of(user: &User) -> anyhow::Result<Account> {
-        let (name, group) = (
-            unistd::User::from_uid(user.uid.into())?,
-            unistd::Group::from_gid(user.gid.into())?,
-        );
-        Ok(Account {
-            user: name
-                .with_context(|| format!("user {} has no name", user.uid))?
-                .name,
-            group: group
-                .with_context(|| format!("group {} has no name", user.gid))?
-                .name,
-        })
-    }
-
-    /// Returns the ids on this host; `None` if it lacks the user or the group.
-    pub(super) fn find(&self) -> anyhow::Result<Option<User>> {
-        let found = unistd::User::from_name(&self.user)?.zip(unistd::Group::from_name(&self.group)?);
-        let Some((user, group)) = found else {
-            return Ok(None);
-        };
-        let groups = unistd::getgrouplist(&std::ffi::CString::new(user.name)?, group.gid)?;
-        Ok(Some(User {
-            uid: user.uid.as_raw(),
-            gid: group.gid.as_raw(),
-            groups: groups.into_iter().map(unistd::Gid::as_raw).collect(),
-        }))
-    }
-
-    pub(super) fn require(&self) -> anyhow::Result<User> {
-        self.find()?.with_context(|| {
-            format!(
-                "the account {}:{} does not exist; create it",
-                self.user, self.group
-            )
-        })
     }
 }
 

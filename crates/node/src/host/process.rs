@@ -1,26 +1,28 @@
-//! Reads the JVMs and the sockets of a host from `/proc`.
+//! Reads the processes and the sockets of a host from `/proc`.
 
-use std::collections::BTreeSet;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::Context;
 use kraft_bridge_files::atomic_file::list_names;
 use rustix::fs::OFlags;
 
 use super::model::BRIDGE_HOME;
+use crate::kafka::process::{field, is_java};
+use crate::kafka::references::FILE_BYTES_MAX;
 use crate::task::logs;
-use crate::task::process::read_as;
+use crate::task::process::{read_as, read_text, write_locks};
 
-/// The size limit of a file that is copied to the plan.
-pub(super) const FILE_BYTES_MAX: u64 = 64 << 20;
 /// The state of a listening socket in `/proc/net/tcp`.
 const TCP_LISTEN: &str = "0A";
 
 /// A JVM or a kraft-bridge controller.
 pub(super) struct Process {
     pub(super) pid: u32,
-    pub(super) arguments: Vec<String>,
+    /// Its arguments, each followed by NUL.
+    pub(super) cmdline: String,
     pub(super) unit: Option<String>,
 }
 
@@ -29,72 +31,120 @@ impl Process {
         let names = list_names(Path::new("/proc")).context("cannot list /proc")?;
         // A process may have exited since it was listed.
         let read = |pid: u32| {
-            let arguments = strings(pid, "cmdline").ok()?;
-            let unit = logs::unit(&fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?);
-            let process = Process { pid, arguments, unit };
-            (process.is_java() || process.arguments.first()?.starts_with(BRIDGE_HOME)).then_some(process)
+            let cmdline = read_text(pid, "cmdline").ok()?;
+            let is_node = is_java(&cmdline) || cmdline.starts_with(BRIDGE_HOME);
+            let unit = logs::unit(&read_text(pid, "cgroup").ok()?);
+            is_node.then_some(Process { pid, cmdline, unit })
         };
         Ok(names.iter().filter_map(|name| read(name.parse().ok()?)).collect())
     }
 
-    pub(super) fn is_java(&self) -> bool {
-        self.arguments
-            .first()
-            .is_some_and(|it| Path::new(it).ends_with("java"))
-    }
-
     pub(super) fn is_zookeeper(&self) -> bool {
-        self.arguments
-            .iter()
-            .any(|it| it.starts_with("org.apache.zookeeper.server."))
+        self.cmdline.contains("\0org.apache.zookeeper.server.")
     }
 
     /// Returns the umask in octal; `None` before Linux 4.7.
     pub(super) fn umask(&self) -> Option<String> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.pid)).ok()?;
-        status
-            .lines()
-            .find_map(|line| Some(line.strip_prefix("Umask:")?.trim().to_owned()))
+        field(&read_text(self.pid, "status").ok()?, "Umask:").map(str::to_owned)
     }
 
     /// Returns the file that receives stdout, and whether it was opened for appending.
     pub(super) fn output(&self) -> Option<(PathBuf, bool)> {
         let path = self.link("fd/1").ok().filter(|path| path.is_absolute())?;
-        let info = fs::read_to_string(format!("/proc/{}/fdinfo/1", self.pid)).ok()?;
-        let flags =
-            u32::from_str_radix(info.lines().find_map(|it| it.strip_prefix("flags:"))?.trim(), 8).ok()?;
+        let info = read_text(self.pid, "fdinfo/1").ok()?;
+        let flags = u32::from_str_radix(field(&info, "flags:")?, 8).ok()?;
         Some((path, flags & OFlags::APPEND.bits() != 0))
     }
 
+    /// Reads a regular file with the permissions of the process.
     pub(super) fn read(&self, path: &Path) -> anyhow::Result<Vec<u8>> {
         read_as(self.pid, path, FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))
     }
 
     /// Returns the target of a link in `/proc`. An update or a log rotation may have replaced that file.
-    pub(super) fn link(&self, name: &str) -> std::io::Result<PathBuf> {
+    pub(super) fn link(&self, name: &str) -> io::Result<PathBuf> {
         let target = fs::read_link(format!("/proc/{}/{name}", self.pid))?;
         Ok(target.to_string_lossy().trim_end_matches(" (deleted)").into())
     }
+
+    /// Returns true if the process holds the lock with which Kafka claims a log directory.
+    pub(super) fn locks(&self, directory: &Path) -> anyhow::Result<bool> {
+        let Ok(lock) = fs::symlink_metadata(directory.join(".lock")) else {
+            return Ok(false);
+        };
+        // On Btrfs and OverlayFS, the table has another device than the file. The open file shows which one is meant.
+        let is_in_table = write_locks()?.is_none_or(|locks| {
+            let mut own = locks.iter().filter(|(pid, _)| *pid == self.pid);
+            own.any(|(_, file)| file.ends_with(&format!(":{}", lock.ino())))
+        });
+        let mut files = self.descriptors()?.flat_map(fs::metadata);
+        Ok(is_in_table && files.any(|file| (file.dev(), file.ino()) == (lock.dev(), lock.ino())))
+    }
+
+    /// Returns the TCP ports on which the process listens.
+    pub(super) fn ports(&self) -> io::Result<BTreeSet<u16>> {
+        let (sockets, targets) = (listening_sockets(), self.descriptors()?.flat_map(fs::read_link));
+        let ports = targets.filter_map(|target| sockets.get(target.to_str()?).copied());
+        Ok(ports.collect())
+    }
+
+    fn descriptors(&self) -> io::Result<impl Iterator<Item = PathBuf>> {
+        // A descriptor may have been closed since it was listed.
+        let entries = fs::read_dir(format!("/proc/{}/fd", self.pid))?.flatten();
+        Ok(entries.map(|entry| entry.path()))
+    }
 }
 
-pub(super) fn strings(pid: u32, name: &str) -> std::io::Result<Vec<String>> {
-    let content = fs::read(format!("/proc/{pid}/{name}"))?;
-    Ok(String::from_utf8_lossy(&content)
-        .split_terminator('\0')
-        .map(str::to_owned)
-        .collect())
-}
-
-/// Returns the TCP ports in use. A host without IPv6 lacks the second table.
+/// Returns the TCP ports in use.
 pub(super) fn listening_ports() -> BTreeSet<u16> {
-    let tables = String::from_iter(
-        ["/proc/net/tcp", "/proc/net/tcp6"]
-            .into_iter()
-            .flat_map(fs::read_to_string),
-    );
-    let port = |line: &str| match Vec::from_iter(line.split_whitespace())[..] {
-        [_, address, _, TCP_LISTEN, ..] => u16::from_str_radix(address.rsplit_once(':')?.1, 16).ok(),
+    listening_sockets().into_values().collect()
+}
+
+/// Returns the port of each listening socket, by the target of its descriptor. A host without IPv6 lacks one table.
+fn listening_sockets() -> BTreeMap<String, u16> {
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter();
+    let tables = String::from_iter(tables.flat_map(fs::read_to_string));
+    let socket = |line: &str| match Vec::from_iter(line.split_whitespace())[..] {
+        [_, address, _, TCP_LISTEN, _, _, _, _, _, inode, ..] => {
+            let port = u16::from_str_radix(address.rsplit_once(':')?.1, 16).ok()?;
+            Some((format!("socket:[{inode}]"), port))
+        }
         _ => None,
     };
-    tables.lines().filter_map(port).collect()
+    tables.lines().filter_map(socket).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use kraft_bridge_files::DirLock;
+
+    use super::*;
+
+    fn process(pid: u32) -> Process {
+        Process {
+            pid,
+            cmdline: String::new(),
+            unit: None,
+        }
+    }
+
+    #[test]
+    fn lock_and_port_belong_only_to_their_holder() {
+        let [locked, unlocked] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let _lock = DirLock::try_acquire(locked.path()).unwrap();
+        let _open = fs::File::create(unlocked.path().join(".lock")).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let mut child = std::process::Command::new("sleep").arg("600").spawn().unwrap();
+        let (own, other) = (process(std::process::id()), process(child.id()));
+
+        let locks = [(&own, &locked), (&own, &unlocked), (&other, &locked)];
+        let locks = locks.map(|(process, directory)| process.locks(directory.path()).unwrap());
+        let ports = [&own, &other].map(|process| process.ports().unwrap().contains(&port));
+
+        child.kill().and_then(|()| child.wait()).unwrap();
+        assert_eq!((locks, ports), ([true, false, false], [true, false]));
+    }
 }

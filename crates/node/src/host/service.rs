@@ -9,8 +9,9 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_protocol::properties;
 use serde::{Deserialize, Serialize};
 
+use super::account::Account;
 use super::ledger::{File, Ledger};
-use super::model::{Account, BRIDGE_HOME, Definition, Role, Software, UNITS, drop_in};
+use super::model::{BRIDGE_HOME, Definition, Role, Software, UNITS, drop_in};
 use super::process::Process;
 use super::render::{HOLD_DROP_IN, ZOOKEEPER_DROP_IN};
 use super::survey::own_config;
@@ -57,17 +58,19 @@ pub(super) struct Resolved {
 
 impl Resolved {
     pub(super) fn new(definition: &Definition, ledger: &Ledger) -> anyhow::Result<Resolved> {
-        let (mut current, shown) = (definition.clone(), Properties::of(&definition.broker.unit.name)?);
+        let mut current = definition.clone();
+        // The unit of a broker on another host has nothing to do with one of the same name here.
+        let mut shown = Properties::default();
         if definition.is_beside_broker() {
+            shown = Properties::of(&definition.broker.unit.name)?;
             current.broker = environment::updated(&definition.broker, shown.variables());
         }
         // The value of an `--override` can come from a variable.
         let has_same_overrides = current.broker.overrides.is_empty()
             || current.broker.unit.variables == definition.broker.unit.variables;
         let definition = &current;
-        let (java, own) = (java::choose(definition)?, java::own(&definition.broker));
-        // On another host, the same path can lead to another release.
-        let is_other_java = java != own || definition.controller().is_some();
+        let java = java::choose(definition)?;
+        let is_other_java = definition.controller().is_some() || java != java::own(&definition.broker);
         let generated = render::variables(definition, &java, is_other_java);
         let mut variables = generated.clone();
         variables.extend(ledger.edited_variables(&definition.unit, &definition.environment_file())?);
@@ -204,7 +207,7 @@ impl Finish {
 
     /// A migration keeps the bridge release, which a revert may need.
     fn remove_unused_software(&self, ledger: &mut Ledger) -> anyhow::Result<()> {
-        let arguments = Vec::from_iter(Process::list()?.into_iter().flat_map(|it| it.arguments));
+        let arguments = Vec::from_iter(Process::list()?.into_iter().map(|process| process.cmdline));
         let links = Vec::from_iter(
             fs::read_dir("/opt")
                 .into_iter()

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use itertools::Itertools;
 use kraft_bridge_config::{Properties, View, log_dirs};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_files::handle::open_handle;
@@ -16,18 +17,19 @@ use kraft_bridge_terminal::error_message;
 use rustix::fs::{CWD, OFlags};
 use serde::{Deserialize, Serialize};
 
+use super::account::Account;
 use super::class_path::{ClassPath, expand, has_class};
 use super::ledger::Ledger;
-use super::model::{Account, Broker, Content, DROP_IN, KnownController, drop_in};
-use super::process::{FILE_BYTES_MAX, Process, listening_ports, strings};
+use super::model::{Broker, Content, DROP_IN, KnownController, drop_in};
+use super::process::{Process, listening_ports};
 use super::{environment, systemctl};
 use crate::kafka::classes::required_classes;
-use crate::kafka::command_line::{is_main_class, parse};
-use crate::kafka::references::{self, Files};
+use crate::kafka::process::{KafkaProcess, with_overrides};
+use crate::kafka::references::{self, FILE_BYTES_MAX, Files};
 use crate::kafka::variables::option;
 use crate::kafka::{Settings, encode};
 use crate::task::jvm;
-use crate::task::process::{read_regular, user_of};
+use crate::task::process::{read_kafka, read_regular, user_of};
 
 /// Finds the brokers.
 #[derive(Serialize, Deserialize)]
@@ -65,12 +67,28 @@ pub struct SurveyedNode {
     pub is_broker: bool,
     /// The id of its cluster; `None` before Kafka 2.4.
     pub cluster_id: Option<String>,
+    /// The id of its process.
+    pub pid: u32,
+    /// The TCP ports on which that process listens.
+    pub ports: BTreeSet<u16>,
+    /// True if a migration has recorded its unit on the host.
+    pub is_recorded: bool,
     /// Its process, as it was before a migration that has begun.
     pub broker: Broker,
     /// Its configuration file, followed by the values of `--override`.
     pub config: Content,
     /// The files that its settings and options name, and its plugins.
     pub files: BTreeMap<PathBuf, Content>,
+}
+
+impl SurveyedNode {
+    /// Returns its settings, with the values that its config providers supply. They are empty if its file is malformed.
+    pub fn settings(&self) -> Settings {
+        let settings = properties::decode(&self.config.0).unwrap_or_default();
+        let stores = references::stores(&settings).into_iter();
+        let files = stores.filter_map(|path| Some((path.clone(), self.files.get(&path)?.0.clone())));
+        references::resolve(&settings, &self.broker.variables, &files.collect())
+    }
 }
 
 impl Survey {
@@ -132,54 +150,81 @@ impl ReadConfig {
 impl Process {
     /// Reads the process; `None` if it is not Kafka.
     fn survey(&self, all: &[Process], ledger: &Ledger) -> anyhow::Result<Option<SurveyedNode>> {
-        let Some((path, overrides)) = parse(&Vec::from_iter(self.arguments.iter().map(String::as_str)))
-        else {
+        let Some(process) = read_kafka(self.pid)? else {
             return Ok(None);
         };
-        let (path, config) = (
-            self.link("cwd")?.join(path),
-            with_overrides(self.read(path.as_ref())?, &overrides),
-        );
-        let (file, settings) = (Properties::decode(&path, &config)?, properties::decode(&config)?);
+        let directory = self.link("cwd")?;
+        let path = directory.join(&process.config);
+        let config = with_overrides(self.read(&process.config)?, &process.overrides);
+        let settings = properties::decode(&config)?;
         let (unit, shown) = self.own_unit(all)?;
-        let metadata = file.non_empty("metadata.log.dir").map(PathBuf::from);
-        let mut identities = metadata
-            .into_iter()
-            .chain(log_dirs(&file)?)
-            .flat_map(|it| self.read(&it.join("meta.properties")));
-        let identity = identities
-            .next()
-            .map(|it| MetaProperties::decode(&it))
-            .transpose()?;
+        let mut files = Files::new();
+        self.copy(references::stores(&settings), &mut files)?;
+        let resolved = references::resolve(&settings, &process.variables, &files);
+        let file = Properties::decode(&path, encode(&resolved).as_bytes())?;
+        let original = ledger.broker(unit);
+
+        // Root's record of the unit also identifies a node that has not opened its directories yet.
+        let identity = self.identity(&file, &directory, original.is_none())?;
         let configured = file.get("broker.id").and_then(|id| id.parse().ok());
-        let id = identity
-            .as_ref()
-            .and_then(|it| it.node_id)
-            .or(configured)
-            .context("it has no broker id yet")?;
-        let broker = match ledger.broker(unit) {
+        let id = identity.as_ref().and_then(|stored| stored.node_id).or(configured);
+        let broker = match original {
             Some(original) if RunningConfig::from_file(&file).uses_controllers() => {
                 environment::updated(original, shown.variables())
             }
-            _ if !self.is_java() => return Ok(None),
-            _ => Broker {
-                config: path,
-                overrides,
-                ..self.broker(unit, &shown, &settings)?
-            },
+            _ if !process.is_java() => return Ok(None),
+            _ => self.broker(process, unit, &shown, &settings)?,
         };
+        self.copy_inputs(&broker, &settings, &mut files)?;
         Ok(Some(SurveyedNode {
-            id,
+            id: id.context("it has no broker id yet")?,
             is_broker: file.non_empty("process.roles") != Some("controller"),
-            cluster_id: identity.and_then(|it| it.cluster_id),
-            files: self
-                .files(&broker, &settings)
+            cluster_id: identity.and_then(|stored| stored.cluster_id),
+            pid: self.pid,
+            ports: self.ports()?,
+            is_recorded: original.is_some(),
+            files: files
                 .into_iter()
-                .map(|(path, it)| (path, Content(it)))
+                .map(|(path, content)| (path, Content(content)))
                 .collect(),
             broker,
             config: Content(config),
         }))
+    }
+
+    /// Returns the identity in the process's log directories; `None` if they have none yet. Any user can start a
+    /// process with a broker's arguments, so if it `needs_lock`, only the directories that it has locked count.
+    fn identity(
+        &self,
+        file: &Properties,
+        base: &Path,
+        needs_lock: bool,
+    ) -> anyhow::Result<Option<MetaProperties>> {
+        let metadata = file.non_empty("metadata.log.dir").map(PathBuf::from);
+        let configured = Vec::from_iter(
+            metadata
+                .into_iter()
+                .chain(log_dirs(file)?)
+                .map(|path| base.join(path)),
+        );
+        let mut directories = Vec::new();
+        for directory in &configured {
+            if !needs_lock || self.locks(directory)? {
+                directories.push(directory);
+            }
+        }
+        ensure!(
+            !directories.is_empty(),
+            "it has not locked its log directory {}; if it is a broker, wait until it has started",
+            configured.iter().map(|path| path.display()).join(" or ")
+        );
+        let mut contents = directories
+            .into_iter()
+            .flat_map(|path| self.read(&path.join("meta.properties")));
+        Ok(contents
+            .next()
+            .map(|content| MetaProperties::decode(&content))
+            .transpose()?)
     }
 
     /// Returns the unit that runs only this broker. A process that was started by hand is in that of cron or sshd.
@@ -210,28 +255,22 @@ impl Process {
 
     fn broker(
         &self,
+        process: KafkaProcess,
         unit: &str,
         shown: &systemctl::Properties,
         settings: &Settings,
     ) -> anyhow::Result<Broker> {
-        let variables = systemctl::assignments(strings(self.pid, "environ")?);
-        let mut options = Vec::from_iter(
-            self.arguments[1..]
-                .iter()
-                .take_while(|it| !is_main_class(it))
-                .cloned(),
-        );
-        let index = options
-            .windows(2)
-            .position(|it| it[0] == "-cp" || it[0] == "-classpath");
-        let class_path = index.and_then(|index| options.drain(index..index + 2).next_back());
-        let class_path = class_path
-            .or(variables.get("CLASSPATH").cloned())
-            .unwrap_or_default();
+        let KafkaProcess {
+            program,
+            options,
+            class_path,
+            config,
+            overrides,
+            variables,
+        } = process;
+        let (options, user) = (options.unwrap_or_default(), user_of(self.pid)?);
         let (directory, runtime) = (self.link("cwd")?, self.link("exe")?);
-        let parts = user_of(self.pid)?
-            .act()
-            .map(|_user| ClassPath::read(&class_path, &directory))?;
+        let parts = user.act().map(|_user| ClassPath::read(&class_path, &directory))?;
         let mut classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
         let jaas = option(&options.join(" "), environment::JAAS)
             .and_then(|path| self.read(path.as_ref()).ok())
@@ -246,10 +285,12 @@ impl Process {
         let (named, added_jars): (Vec<_>, _) = parts.added.into_iter().partition(is_named);
         let search_path = std::env::split_paths(variables.get("PATH").map_or("", String::as_str));
         let launcher = search_path
-            .map(|it| directory.join(it).join(&self.arguments[0]))
+            .map(|it| directory.join(it).join(&program))
             .find(|it| it.is_file());
         let broker = Broker {
-            account: Account::of(&user_of(self.pid)?)?,
+            account: Account::of(user.uid, user.gid)?,
+            config: directory.join(config),
+            overrides,
             version: parts.version,
             jar: parts.jar,
             directory,
@@ -261,7 +302,7 @@ impl Process {
             launcher: launcher.unwrap_or(runtime.clone()),
             runtime,
             start_script: parts.start_script,
-            file_limit: jvm::read(self.pid)?.context("it has exited")?.file_limit,
+            file_limit: jvm::file_limit(self.pid)?,
             output: self
                 .output()
                 .filter(|_| !["file", "append", "truncate"].contains(&shown.get("StandardOutput"))),
@@ -273,29 +314,32 @@ impl Process {
         })
     }
 
-    /// Reads the files that the broker names. A word that only looks like a path is skipped.
-    fn files(&self, broker: &Broker, settings: &Settings) -> Files {
-        let read = |paths: BTreeSet<PathBuf>| {
-            Files::from_iter(
-                paths
-                    .into_iter()
-                    .filter_map(|it| Some((it.clone(), self.read(&it).ok()?))),
-            )
-        };
-        let mut paths = &references::stores(settings) | &references::paths(environment::inputs(broker));
-        paths.extend(
-            broker
-                .plugins
-                .iter()
-                .flat_map(|entry| expand(entry))
-                .chain(environment::jaas(broker)),
-        );
-        let mut files = read(paths);
-        let resolved = references::resolve(settings, &broker.variables, &files);
+    /// Adds the files that the broker's options and settings name, and its plugins.
+    fn copy_inputs(&self, broker: &Broker, settings: &Settings, files: &mut Files) -> anyhow::Result<()> {
+        let mut paths = references::paths(environment::inputs(broker));
+        paths.extend(broker.plugins.iter().flat_map(|entry| expand(entry)));
+        paths.extend(environment::jaas(broker));
+        self.copy(paths, files)?;
+
+        // Those files can name further ones, such as a keytab.
+        let resolved = references::resolve(settings, &broker.variables, files);
         let jaas = environment::jaas(broker)
             .and_then(|path| Some(String::from_utf8_lossy(files.get(&path)?).into_owned()));
-        files.extend(read(references::paths(resolved.values().chain(&jaas))));
-        files
+        let further = references::paths(resolved.values().chain(&jaas));
+        self.copy(&further | &references::stores(&resolved), files)
+    }
+
+    /// Adds the contents of `paths` to `files`. A word that only looks like a path is skipped.
+    fn copy(&self, paths: BTreeSet<PathBuf>, files: &mut Files) -> anyhow::Result<()> {
+        for path in paths {
+            if !files.contains_key(&path)
+                && let Ok(content) = self.read(&path)
+            {
+                files.insert(path, content);
+                references::require_bounded(files.values().map(Vec::len))?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -308,17 +352,4 @@ pub(super) fn own_config(broker: &Broker) -> anyhow::Result<Vec<u8>> {
         content.map_err(FileError::at(&broker.config, "read"))?,
         &broker.overrides,
     ))
-}
-
-fn with_overrides(mut config: Vec<u8>, overrides: &[(String, String)]) -> Vec<u8> {
-    if !overrides.is_empty() {
-        config.extend(
-            format!(
-                "\n\n# From --override.\n{}",
-                encode(&overrides.iter().cloned().collect())
-            )
-            .bytes(),
-        );
-    }
-    config
 }

@@ -10,6 +10,7 @@ use super::model::VARIABLES_PREFIX;
 use crate::kafka::variables::Variables;
 
 /// The properties of a unit, as `systemctl show` prints them.
+#[derive(Default)]
 pub(super) struct Properties(String);
 
 /// Runs a program, and returns its stdout.
@@ -89,7 +90,7 @@ pub(super) fn parse_environment_file(text: &str) -> Variables {
 }
 
 /// Parses texts of the form `NAME=VALUE`, and skips any others.
-pub(super) fn assignments(texts: impl IntoIterator<Item = String>) -> Variables {
+fn assignments(texts: impl IntoIterator<Item = String>) -> Variables {
     let pair = |text: String| {
         text.split_once('=')
             .map(|(name, value)| (name.to_owned(), value.to_owned()))

@@ -129,7 +129,7 @@ fn options_of_an_edited_script_and_variables_of_a_wrapper_are_kept() {
         &[("TOKEN", "made-up")],
         &format!("-Xmx4G {AGENT} --add-opens a/b=C"),
     );
-    let options = format!("KAFKA_OPTS={AGENT} --add-opens a/b=C");
+    let options = format!("KAFKA_OPTS={AGENT} --add-opens=a/b=C");
     assert_eq!(
         render(&definition, "/usr/bin/java").unwrap().0,
         ["KAFKA_HEAP_OPTS=-Xmx4G", &options, "TOKEN=made-up"]

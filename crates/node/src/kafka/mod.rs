@@ -2,8 +2,8 @@
 
 pub mod allowed;
 pub mod classes;
-pub mod command_line;
 pub mod jvm;
+pub mod process;
 pub mod references;
 pub mod variables;
 

@@ -12,6 +12,12 @@ use super::{Settings, is_store};
 /// The contents of files by their paths.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
+/// The size limit of a file that is copied from a node, and that of all its files.
+pub const FILE_BYTES_MAX: u64 = 64 << 20;
+const FILES_BYTES_MAX: usize = 256 << 20;
+/// The largest number of files that are copied from a node.
+const FILES_MAX: usize = 4096;
+
 /// The characters around a path in a list, a JAAS entry or a JVM option.
 const SEPARATORS: [char; 11] = [' ', '\t', '\r', '\n', '"', '\'', '=', ',', ';', ':', '}'];
 
@@ -71,6 +77,24 @@ pub fn resolve(settings: &Settings, variables: &Variables, files: &Files) -> Set
         )
     });
     resolved.collect()
+}
+
+/// Checks the `sizes` of a node's files, in bytes. Both the node and the operator's host check them.
+///
+/// # Errors
+///
+/// Fails if there are too many, or they are too large in total.
+pub fn require_bounded(sizes: impl IntoIterator<Item = usize>) -> anyhow::Result<()> {
+    let (count, bytes) = sizes.into_iter().fold((0, 0), |(count, bytes), size| {
+        (count + 1, size.saturating_add(bytes))
+    });
+    anyhow::ensure!(
+        count <= FILES_MAX && bytes <= FILES_BYTES_MAX,
+        "its settings, options and class path name more than {FILES_MAX} files or {} MiB; remove the unused ones, or \
+         use --broker-config and hooks",
+        FILES_BYTES_MAX >> 20
+    );
+    Ok(())
 }
 
 /// Returns the key stores, the trust stores and the files of the config providers.
@@ -142,6 +166,13 @@ mod tests {
             resolve(&settings, &variables.into(), &Files::new())["k"],
             "${e:B} b"
         );
+    }
+
+    #[test]
+    fn files_of_a_node_are_bounded_in_total() {
+        assert!(require_bounded([FILES_BYTES_MAX - 1, 1]).is_ok());
+        assert!(require_bounded([FILES_BYTES_MAX, 1]).is_err());
+        assert!(require_bounded(vec![0; FILES_MAX + 1]).is_err());
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::jvm::{HEAP_OPTIONS, RELEASE_SPECIFIC, size_bytes};
+use super::jvm::{HEAP_OPTIONS, RELEASE_SPECIFIC, REMOVED, size_bytes};
 
 /// Names and values of environment variables.
 pub type Variables = BTreeMap<String, String>;
@@ -27,9 +27,8 @@ const CONTROLLER_HEAP_MAX_GIB: u64 = 2;
 
 /// The variable of the options with each prefix. The first row that matches applies.
 #[rustfmt::skip]
-const PREFIXES: [(Option<&str>, &[&str]); 7] = [
+const PREFIXES: [(Option<&str>, &[&str]); 6] = [
     (None, &RELEASE_SPECIFIC),
-    (None, &[JMX_PORT]),
     (Some(HEAP), &HEAP_OPTIONS),
     (Some(JMX), &["-Dcom.sun.management.", RMI_HOST]),
     (Some(LOGGING), &["-Dlog4j.configuration", "-Dlog4j2.configuration"]),
@@ -37,11 +36,34 @@ const PREFIXES: [(Option<&str>, &[&str]); 7] = [
     (Some(OPTIONS), &["-D", "-javaagent:", "-agentpath:", "-agentlib:", "--add-"]),
 ];
 
-/// Returns the variable that passes an option to another release; `None` if each release's script sets it.
-pub fn variable_of(option: &str) -> Option<&'static str> {
-    PREFIXES
-        .iter()
-        .find(|(_, prefixes)| prefixes.iter().any(|it| option.starts_with(it)))?
+/// Returns the variables with which Kafka's start script passes a JVM's `options` again, also in another release.
+pub fn from_options(options: &[String]) -> Variables {
+    let mut groups = BTreeMap::<&str, Vec<&str>>::new();
+    for option in options {
+        if let Some(name) = variable_of(option) {
+            let group = groups.entry(name).or_default();
+            group.retain(|earlier| earlier != option);
+            group.push(option);
+        }
+    }
+    let variables = groups.into_iter();
+    variables
+        .map(|(name, options)| (name.to_owned(), options.join(" ")))
+        .collect()
+}
+
+/// Returns false for an option of Java 8 that Java 17 rejects.
+pub fn is_modern(option: &str) -> bool {
+    let name = option
+        .strip_prefix("-XX:")
+        .and_then(|rest| rest.split('=').next());
+    name.is_none_or(|name| !REMOVED.iter().any(|part| name.contains(part)))
+}
+
+/// Returns the variable of an option; `None` if each release's script sets it.
+fn variable_of(option: &str) -> Option<&'static str> {
+    let mut rows = PREFIXES.iter();
+    rows.find(|(_, prefixes)| prefixes.iter().any(|prefix| option.starts_with(prefix)))?
         .0
 }
 

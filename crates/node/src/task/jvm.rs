@@ -4,42 +4,30 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::{fs, io};
 
-use super::process::user_of;
-use crate::kafka::command_line::is_main_class;
+use super::process::{read_kafka, read_text, user_of};
 use crate::kafka::jvm::Jvm;
+use crate::kafka::process::field;
 
 /// Reads the process `pid`; `None` if it does not run Apache Kafka.
 pub(crate) fn read(pid: u32) -> io::Result<Option<Jvm>> {
-    let read =
-        |name| fs::read(format!("/proc/{pid}/{name}")).map(|it| String::from_utf8_lossy(&it).into_owned());
-    let (command_line, environment, limits) = (read("cmdline")?, read("environ")?, read("limits")?);
-    if !command_line.split('\0').any(is_main_class) {
+    let Some(process) = read_kafka(pid)?.filter(|process| process.options.is_some()) else {
         return Ok(None);
-    }
-    let variable = |prefix| {
-        let value = environment.split('\0').find_map(|it| it.strip_prefix(prefix));
-        value.unwrap_or_default().split_whitespace()
-    };
-    let options = variable("JAVA_TOOL_OPTIONS=")
-        .chain(variable("JDK_JAVA_OPTIONS="))
-        .chain(command_line.split('\0').take_while(|it| !is_main_class(it)))
-        .chain(variable("_JAVA_OPTIONS="));
-    let limit = |line: &str| {
-        line.strip_prefix("Max open files")?
-            .split_whitespace()
-            .next()?
-            .parse()
-            .ok()
     };
     Ok(Some(Jvm {
         uid: user_of(pid)?.uid,
-        file_limit: limits.lines().find_map(limit).ok_or(io::ErrorKind::InvalidData)?,
-        options: options
-            .filter(|it| it.starts_with('-'))
-            .map(str::to_owned)
-            .collect(),
+        file_limit: file_limit(pid)?,
+        options: process.effective_options(),
         log_files: log_files(pid)?,
     }))
+}
+
+/// Returns the soft limit on open files.
+pub(crate) fn file_limit(pid: u32) -> io::Result<u64> {
+    let limits = read_text(pid, "limits")?;
+    let soft = field(&limits, "Max open files").and_then(|values| values.split_whitespace().next());
+    Ok(soft
+        .and_then(|value| value.parse().ok())
+        .ok_or(io::ErrorKind::InvalidData)?)
 }
 
 pub(super) fn log_files(pid: u32) -> io::Result<BTreeSet<PathBuf>> {

@@ -22,10 +22,10 @@ use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_terminal::error_message;
 use rustix::fs::{CWD, major, minor};
 
+use crate::kafka::process::{KafkaProcess, is_program, user};
+
 /// The size limit of a configuration file that a process names.
 const CONFIG_BYTES_MAX: u64 = 4 << 20;
-
-use crate::kafka::command_line::parse;
 
 /// The process of a broker or controller.
 #[derive(Debug)]
@@ -33,11 +33,8 @@ pub(super) struct NodeProcess {
     pub(super) pid: u32,
     /// False for a start script or a wrapper, which has the same arguments.
     pub(super) is_program: bool,
-    /// The configuration file as the command line names it. `None` if the command line has an unknown form, in
-    /// which case the overrides are unknown too.
-    pub(super) config_path: Option<PathBuf>,
-    /// The keys and values of `--override`, in order. The last value of a key applies.
-    pub(super) overrides: Vec<(String, String)>,
+    /// `None` if the command line has an unknown form.
+    pub(super) kafka: Option<KafkaProcess>,
 }
 
 /// Returns whether the node runs, with a sentence for its log.
@@ -120,30 +117,23 @@ pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProce
 
 impl NodeProcess {
     pub(super) fn read(pid: u32) -> io::Result<NodeProcess> {
-        let command_line = fs::read(format!("/proc/{pid}/cmdline"))?;
-        let command_line = String::from_utf8_lossy(&command_line);
-        let arguments: Vec<&str> = command_line.split_terminator('\0').collect();
-        let (file, overrides) = parse(&arguments).unzip();
-        let program = arguments
-            .first()
-            .and_then(|it| it.rsplit('/').next())
-            .unwrap_or_default();
+        let cmdline = read_text(pid, "cmdline")?;
         Ok(NodeProcess {
             pid,
-            is_program: program == "java" || program.starts_with("kraft-bridge"),
-            config_path: file.map(PathBuf::from),
-            overrides: overrides.unwrap_or_default(),
+            is_program: is_program(&cmdline),
+            // Only the arguments are needed, which any user can read.
+            kafka: KafkaProcess::parse(&cmdline, ""),
         })
     }
 
     /// Returns the ids of the log directories in the configuration; none if the process is not a node.
     fn directory_ids(&self) -> anyhow::Result<Vec<String>> {
-        let Some(name) = &self.config_path else {
+        let Some(kafka) = &self.kafka else {
             return Ok(Vec::new());
         };
-        let overrides = self.overrides.iter();
+        let overrides = kafka.overrides.iter();
         let overrides = overrides.map(|(key, value)| (key.as_str(), value.as_str()));
-        let directories = log_dirs(&read_config(Some(self.pid), name)?.with_overrides(overrides))?;
+        let directories = log_dirs(&read_config(Some(self.pid), &kafka.config)?.with_overrides(overrides))?;
         Ok(file_ids(directories.iter().map(|path| resolve(self.pid, path)))?)
     }
 }
@@ -183,20 +173,21 @@ pub(crate) fn read_regular(handle: &File, bytes_max: u64) -> io::Result<Vec<u8>>
     opened.take(file.len()).read_to_end(&mut content).map(|_| content)
 }
 
-/// Returns the real user of a process, which a set-user-id program does not change.
+/// Reads one of the files in `/proc/PID`.
+pub(crate) fn read_text(pid: u32, name: &str) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/{name}"))?).into_owned())
+}
+
+/// Reads the arguments and the variables of a process; `None` if they are not those of a node.
+pub(crate) fn read_kafka(pid: u32) -> io::Result<Option<KafkaProcess>> {
+    Ok(KafkaProcess::parse(
+        &read_text(pid, "cmdline")?,
+        &read_text(pid, "environ")?,
+    ))
+}
+
 pub(crate) fn user_of(pid: u32) -> io::Result<User> {
-    let status = fs::read(format!("/proc/{pid}/status"))?;
-    let status = String::from_utf8_lossy(&status);
-    let ids = |key: &str| {
-        let line = status.lines().find_map(|line| line.strip_prefix(key));
-        line.unwrap_or_default().split_whitespace().flat_map(str::parse)
-    };
-    let (uid, gid) = ids("Uid:")
-        .zip(ids("Gid:"))
-        .next()
-        .ok_or(io::ErrorKind::InvalidData)?;
-    let groups = ids("Groups:").collect();
-    Ok(User { uid, gid, groups })
+    Ok(user(&read_text(pid, "status")?).ok_or(io::ErrorKind::InvalidData)?)
 }
 
 /// Returns the path under which this process finds a path of the process `pid`, even in a container.
@@ -214,13 +205,18 @@ fn lock_holder(directories: &[PathBuf]) -> anyhow::Result<Option<u32>> {
             .map(|path| path.join(".lock"))
             .filter(|lock| !lock.is_symlink()),
     )?;
-    // Some sandboxes lack the file.
-    let locks = if_exists(fs::read_to_string("/proc/locks")).context("cannot read /proc/locks")?;
-    let holder = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [_, "POSIX", _, "WRITE", pid, file, ..] if ids.iter().any(|id| id == file) => pid.parse().ok(),
+    let mut locks = write_locks()?.unwrap_or_default().into_iter();
+    Ok(locks.find(|(_, file)| ids.contains(file)).map(|(pid, _)| pid))
+}
+
+/// Returns the holder and the file of each POSIX write lock; `None` in a sandbox that lacks the table.
+pub(crate) fn write_locks() -> anyhow::Result<Option<Vec<(u32, String)>>> {
+    let table = if_exists(fs::read_to_string("/proc/locks")).context("cannot read /proc/locks")?;
+    let lock = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [_, "POSIX", _, "WRITE", pid, file, ..] => Some((pid.parse().ok()?, file.to_owned())),
         _ => None,
     };
-    Ok(locks.unwrap_or_default().lines().find_map(holder))
+    Ok(table.map(|table| table.lines().filter_map(lock).collect()))
 }
 
 /// Returns the device and inode of those `paths` that exist, in the format of `/proc/locks`.
@@ -251,7 +247,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let _lock = DirLock::try_acquire(directory.path()).unwrap();
         let process = search(&[directory.path().to_owned()]).unwrap().unwrap();
-        assert_eq!((process.pid, process.config_path), (std::process::id(), None));
+        assert_eq!((process.pid, process.kafka), (std::process::id(), None));
     }
 
     #[test]

@@ -17,6 +17,7 @@ use super::inputs::unresolved;
 use super::runner::Runner;
 use super::{Logs, jvm, process};
 use crate::kafka::jvm::Jvm;
+use crate::kafka::process::KafkaProcess;
 
 /// The file system type of tmpfs.
 const TMPFS_MAGIC: FsWord = 0x0102_1994;
@@ -58,9 +59,13 @@ impl Runner<'_> {
         let mut logs = Logs::default();
         let (command_line, file, is_modified, jvm) = match (found, last) {
             (Ok(Some(process)), _) => {
-                let (pid, overrides) = (process.pid, process.overrides);
-                let path = process
-                    .config_path
+                let pid = process.pid;
+                let KafkaProcess {
+                    config: path,
+                    overrides,
+                    ..
+                } = process
+                    .kafka
                     .with_context(|| format!("the command line of process {pid} has an unknown form"))?;
                 let _root = act_as_root()?;
                 let directory = fs::read_link(format!("/proc/{pid}/cwd"))

@@ -3,12 +3,10 @@
 //! The options come from the command line. Unlike the variables, it has all that an entrypoint added, and any user
 //! can read it.
 
-use std::collections::BTreeMap;
-
 use itertools::Itertools;
 use kraft_bridge_node::kafka::jvm::{DEFAULT_TUNING, NO_DNS_CACHE};
 use kraft_bridge_node::kafka::variables::{
-    HEAP, JMX_PORT, RMI_HOST, TUNING, controller_heap, is_exportable, variable_of,
+    self, HEAP, JMX_PORT, RMI_HOST, TUNING, controller_heap, is_exportable, is_modern, joined_options,
 };
 pub(super) use kraft_bridge_node::kafka::variables::{JMX, LOG_DIR, LOGGING, OPTIONS, Variables, option};
 
@@ -17,7 +15,7 @@ pub(super) const CARRIED: &str = "KRAFT_BRIDGE_VARIABLES";
 
 /// A directory for Kafka's own logs that any user can create. `/tmp/kafka-logs` is the default for data.
 pub(super) const LOG_DIR_DEFAULT: &str = "/tmp/kafka-server-logs";
-/// Lets a newer Java start with the operator's options for a collector that it no longer has.
+/// Lets a newer Java start with the options that [`modernize`] does not know. Only on a host can they be tried.
 const IGNORE_UNKNOWN: &str = "-XX:+IgnoreUnrecognizedVMOptions";
 
 /// Variables that the JVM reads, and that are kept even if the image or its entrypoint set them.
@@ -41,36 +39,31 @@ const ENTRYPOINT_PREFIXES: [&str; 5] = ["KAFKA_", "CONFLUENT_", "BITNAMI_", "LOG
 /// Returns the variables with which Kafka's start script passes the JVM's `options` again. `addresses` are the
 /// container's own, which do not last.
 pub(super) fn from_options(options: &[String], addresses: &[String]) -> Variables {
-    let mut groups = BTreeMap::<&str, Vec<String>>::new();
-    let mut rest = options.iter().cloned();
-    while let Some(mut option) = rest.next() {
-        if option.starts_with("--add-") && !option.contains('=') {
-            option = format!("{option}={}", rest.next().unwrap_or_default());
-        }
-        if let Some(port) = option.strip_prefix(JMX_PORT) {
-            groups.insert("JMX_PORT", vec![port.to_owned()]);
-        }
-        // The JVM's default is the current address.
-        let is_own = option
-            .strip_prefix(RMI_HOST)
-            .is_some_and(|host| addresses.iter().any(|it| it == host));
-        if let Some(name) = variable_of(&option).filter(|_| !is_own) {
-            let group = groups.entry(name).or_default();
-            group.retain(|earlier| *earlier != option);
-            group.push(option);
-        }
-    }
-    if let Some(tuning) = groups.remove(TUNING)
-        && tuning
-            .iter()
-            .any(|option| !DEFAULT_TUNING.contains(&option.as_str()))
+    let mut options = joined_options(options.iter().map(String::as_str));
+    let port = options
+        .iter()
+        .rev()
+        .find_map(|option| option.strip_prefix(JMX_PORT));
+    let port = port.map(|port| ("JMX_PORT".to_owned(), port.to_owned()));
+    // The JVM's default is the current address.
+    let is_own = |host: &str| addresses.iter().any(|address| address == host);
+    options
+        .retain(|option| !option.starts_with(JMX_PORT) && !option.strip_prefix(RMI_HOST).is_some_and(is_own));
+    let mut variables = variables::from_options(&options);
+    variables.extend(port);
+    if let Some(tuning) = variables.remove(TUNING)
+        && tuning.split(' ').any(|option| !DEFAULT_TUNING.contains(&option))
     {
-        groups.insert(TUNING, [vec![IGNORE_UNKNOWN.to_owned()], tuning].concat());
+        variables.insert(TUNING.to_owned(), format!("{IGNORE_UNKNOWN} {tuning}"));
     }
-    groups
-        .into_iter()
-        .map(|(name, options)| (name.to_owned(), options.join(" ")))
-        .collect()
+    variables
+}
+
+/// Removes the options that Java 17 rejects.
+pub(super) fn modernize(variables: &mut Variables) {
+    if let Some(tuning) = variables.get_mut(TUNING) {
+        *tuning = tuning.split(' ').filter(|option| is_modern(option)).join(" ");
+    }
 }
 
 /// Returns the variables of a `process` that the JVM or a plugin may read. `chosen` are those that the user set.

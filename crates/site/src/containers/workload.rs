@@ -158,6 +158,9 @@ impl<'a> Cluster<'a> {
 
 fn environment(broker: &Broker, program: Program, is_broker: bool) -> BTreeMap<String, String> {
     let mut environment = variables::for_node(&broker.environment, is_broker);
+    if program != Program::KafkaOld {
+        variables::modernize(&mut environment);
+    }
     match (program, &broker.origin.home) {
         (Program::KafkaOld, Some(home)) => {
             environment.insert("KAFKA_HOME".to_owned(), home.display().to_string())

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_node::host::LEDGER;
 use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_terminal::error_message;
 use tempfile::TempDir;
@@ -22,6 +23,8 @@ const DIRECTORIES: &str = "/opt /usr/local/lib /var/lib";
 const INSTALLED: &str = "/usr/local/bin/kraft-bridge";
 /// The tests of `find` for a path that only root can change.
 const ONLY_ROOT_WRITES: &str = "-maxdepth 0 -user root ! -perm /022";
+/// Matches the main class of Kafka or ZooKeeper, but not a command that has this pattern as an argument.
+const KAFKA_ARGUMENTS: &str = "[.][A-Za-z]*Kafka|org[.]apache[.]zookeeper[.]server[.]";
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// An open connection.
@@ -41,8 +44,8 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Connects, and copies this program to the host.
-    pub(super) fn open(remote: &Remote) -> anyhow::Result<Connection> {
+    /// Connects, and copies this program to the host. If it `requires_kafka`, any other host gets nothing.
+    pub(super) fn open(remote: &Remote, requires_kafka: bool) -> anyhow::Result<Connection> {
         let directory = match &remote.inventory {
             Some(inventory) => ansible::connect(inventory, &remote.name)?,
             None => ssh::connect(&remote.name)?,
@@ -57,11 +60,26 @@ impl Connection {
             guard: None,
             is_lost: false,
         };
-        if let Err(error) = connection.become_root().and_then(|()| connection.install()) {
+        if let Err(error) = connection.prepare(requires_kafka) {
             connection.close();
             return Err(error);
         }
         Ok(connection)
+    }
+
+    fn prepare(&mut self, requires_kafka: bool) -> anyhow::Result<()> {
+        self.become_root()?;
+        if requires_kafka {
+            let script = format!(
+                "if [ -e {LEDGER} ] || grep -qsaE '{KAFKA_ARGUMENTS}' /proc/[0-9]*/cmdline; then echo yes; fi"
+            );
+            ensure!(
+                self.script(&script, io::empty())? == "yes",
+                "{} runs neither Kafka nor ZooKeeper",
+                self.remote.name
+            );
+        }
+        self.install()
     }
 
     pub(super) fn program(&self) -> Command {

@@ -52,6 +52,12 @@ pub fn disconnect() {
 }
 
 impl Remote {
+    /// Connects to a host that only a node has named. Fails before anything is copied to it, unless it runs Kafka or
+    /// ZooKeeper, or a migration has changed it.
+    pub(crate) fn require_kafka(&self) -> anyhow::Result<()> {
+        self.program(&self.slot(), true).map(drop)
+    }
+
     /// Runs a task for systemd.
     pub(crate) fn run<T: HostTask>(&self, task: T, timeout: Duration) -> anyhow::Result<T::Output> {
         self.run_with(task, || Ok(io::empty()), timeout)
@@ -88,8 +94,8 @@ impl Remote {
 
     /// Calls `run` with the command that starts kraft-bridge. A reboot can show only when the connection is next used.
     fn retrying<T>(&self, may_repeat: bool, run: impl Fn(Command) -> anyhow::Result<T>) -> anyhow::Result<T> {
-        let slot = Arc::clone(CONNECTIONS.lock().entry(self.clone()).or_default());
-        let (command, id) = self.program(&slot)?;
+        let slot = self.slot();
+        let (command, id) = self.program(&slot, false)?;
         run(command).or_else(|error| {
             let is_intact = slot
                 .lock()
@@ -97,19 +103,23 @@ impl Remote {
                 .is_some_and(|it| it.id == id && it.responds());
             match (is_intact, may_repeat) {
                 (true, _) => Err(error),
-                (false, true) => run(self.program(&slot)?.0),
+                (false, true) => run(self.program(&slot, false)?.0),
                 (false, false) => Err(error.context(format!("the connection to {} was lost", self.name))),
             }
         })
     }
 
+    fn slot(&self) -> Slot {
+        Arc::clone(CONNECTIONS.lock().entry(self.clone()).or_default())
+    }
+
     /// Returns the command that starts kraft-bridge, and the id of its connection.
-    fn program(&self, slot: &Slot) -> anyhow::Result<(Command, u64)> {
+    fn program(&self, slot: &Slot, requires_kafka: bool) -> anyhow::Result<(Command, u64)> {
         let mut slot = slot.lock();
         slot.take_if(|connection| !connection.is_open());
         let connection = match &mut *slot {
             Some(connection) => connection,
-            empty => empty.insert(Connection::open(self)?),
+            empty => empty.insert(Connection::open(self, requires_kafka)?),
         };
         Ok((connection.program(), connection.id))
     }

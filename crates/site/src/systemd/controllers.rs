@@ -8,7 +8,8 @@ use kraft_bridge_node::host::{Surveyed, environment};
 use kraft_bridge_plan::{Host, Manifest};
 use kraft_bridge_protocol::NodeId;
 
-use super::{ControllerHost, Discovery};
+use super::discover::is_of_cluster;
+use super::{ControllerHost, Discovery, NamedBy};
 use crate::remote::Remote;
 
 const UNIT: &str = "kafka-controller";
@@ -23,7 +24,10 @@ impl Discovery {
         let mut candidates =
             Vec::from_iter(brokers.iter().filter_map(|(id, host)| Some((remote(id)?, host))));
         for host in ensemble {
-            let server = self.locate(host).ok().filter(|remote| self.has_zookeeper(remote));
+            let server = self
+                .locate(host, NamedBy::Node)
+                .ok()
+                .filter(|remote| self.has_zookeeper(remote));
             candidates.extend(server.map(|remote| (remote, host)));
         }
         let distinct = candidates.iter().unique_by(|(remote, _)| &remote.name);
@@ -63,14 +67,21 @@ impl Discovery {
                 new.insert(
                     node.id,
                     (
-                        remote.map_or_else(|| self.locate(&node.host), Ok)?,
+                        remote.map_or_else(|| self.locate(&node.host, NamedBy::Operator), Ok)?,
                         node.host.to_string(),
                     ),
                 );
             }
         }
         // The operator may have started a controller on a host that was only surveyed now.
-        self.add_cluster(Some(&manifest.cluster_id), &BTreeMap::new())?;
+        let unplaced = Vec::from_iter(
+            manifest
+                .nodes
+                .iter()
+                .map(|node| node.id)
+                .filter(|id| !self.fleet.brokers.contains_key(id)),
+        );
+        self.add(|_, node| is_of_cluster(node, Some(&manifest.cluster_id)) && unplaced.contains(&node.id))?;
         for nodes in [&mut self.fleet.brokers, &mut self.fleet.adopted] {
             nodes.retain(|id, _| manifest.node(*id).is_some());
         }
@@ -134,10 +145,12 @@ impl Discovery {
     fn adopted_unit(&self, manifest: &Manifest, id: NodeId, remote: &Remote) -> Option<String> {
         let mut nodes = self.reached(remote)?.nodes.iter();
         let node = nodes.find(|it| it.id == id && it.cluster_id.as_ref() == Some(&manifest.cluster_id))?;
-        self.fleet
-            .adopted
-            .contains_key(&id)
-            .then(|| node.broker.unit.name.clone())
+        let holds_port = manifest
+            .voters()
+            .get(&id)
+            .is_some_and(|voter| node.ports.contains(&voter.port));
+        let is_confirmed = holds_port || self.is_known(remote, node);
+        (is_confirmed && self.fleet.adopted.contains_key(&id)).then(|| node.broker.unit.name.clone())
     }
 
     /// Returns the unit and the port offset that a controller has on a host.

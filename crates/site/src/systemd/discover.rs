@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
+use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_node::host::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
+use kraft_bridge_node::kafka::references::require_bounded;
 use kraft_bridge_plan::Host;
 use kraft_bridge_protocol::{NodeId, properties};
 use kraft_bridge_terminal::error_message;
@@ -14,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Fleet, config_of};
 use crate::files::update;
+use crate::identity::{self, Claim, Registrations, Service};
 use crate::process::concurrently;
 use crate::remote::{Remote, TIMEOUT, list_hosts};
 
@@ -56,6 +59,20 @@ pub struct Discovery {
     running: BTreeSet<NodeId>,
     /// The [`cluster_of`] the named brokers.
     cluster: Option<String>,
+    /// The host and the unit of each node that the fleet had at the beginning.
+    known: BTreeMap<NodeId, (Remote, String)>,
+    accepted: Vec<Acceptance>,
+    /// The doubts about nodes that the operator has accepted.
+    pub findings: Vec<Finding>,
+}
+
+/// The origin of a host's name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum NamedBy {
+    /// The command line, the inventory or the plan.
+    Operator,
+    /// A node's settings, or a registration.
+    Node,
 }
 
 impl Discovery {
@@ -64,7 +81,7 @@ impl Discovery {
     /// # Errors
     ///
     /// Fails if the inventory cannot be read.
-    pub fn begin(fleet: Fleet, directory: &Path) -> anyhow::Result<Discovery> {
+    pub fn begin(fleet: Fleet, directory: &Path, accepted: &[Acceptance]) -> anyhow::Result<Discovery> {
         let (names, inventory) = match &fleet.access {
             Access::Ssh(names) => (names.clone(), None),
             Access::Ansible { inventory, pattern } => {
@@ -76,14 +93,20 @@ impl Discovery {
             inventory: inventory.clone(),
         });
         let remotes = Vec::from_iter(named.chain(fleet.surveyed().map(|(_, it)| it.remote.clone())));
+        let known = fleet
+            .surveyed()
+            .map(|(id, host)| (*id, (host.remote.clone(), host.process.unit.name.clone())));
         let mut discovery = Discovery {
+            known: known.collect(),
+            accepted: accepted.to_vec(),
+            findings: Vec::new(),
             fleet,
             directory: directory.to_owned(),
             hosts: BTreeMap::new(),
             running: BTreeSet::new(),
             cluster: None,
         };
-        discovery.survey(remotes);
+        discovery.survey(remotes, NamedBy::Operator);
         Ok(discovery)
     }
 
@@ -91,7 +114,7 @@ impl Discovery {
     ///
     /// # Errors
     ///
-    /// Fails unless they belong to exactly one cluster.
+    /// Fails unless they belong to exactly one cluster, and agree on it.
     pub fn add_named(&mut self) -> anyhow::Result<()> {
         let brokers = found(&self.hosts).filter(|(_, it)| it.is_broker);
         let clusters = Vec::from_iter(brokers.unique_by(|(_, broker)| cluster_of(broker)));
@@ -105,35 +128,71 @@ impl Discovery {
             "the hosts run brokers of several clusters: {}; name only those of one with --ssh or --ansible-hosts",
             clusters
                 .iter()
-                .map(|(remote, broker)| format!("broker {} on {}", broker.id, remote.name))
+                .map(|(remote, broker)| self.claim(remote, broker))
                 .join(", ")
         );
         self.cluster = cluster_of(clusters[0].1);
         self.add_members()?;
         // During a migration, ZooKeeper does not list all brokers.
         let peers = self.fleet.brokers().flat_map(|(_, broker)| &broker.peers);
-        self.survey(peers.filter_map(|host| self.by_name(host)).collect());
+        self.survey(
+            peers.filter_map(|host| self.by_name(host)).collect(),
+            NamedBy::Node,
+        );
         self.add_members()
     }
 
-    /// Adds the running brokers of a cluster on the surveyed hosts, and on the advertised hosts in `registered`.
+    /// Reads the nodes that the fleet already has again, if they still run in the same units.
     ///
     /// # Errors
     ///
-    /// Fails if a registered broker is neither found nor in the fleet.
+    /// Fails if a copy cannot be written.
+    pub fn update_known(&mut self, cluster_id: &str) -> anyhow::Result<()> {
+        let known = self.known.clone();
+        self.add(|remote, node| is_of_cluster(node, Some(cluster_id)) && has_unit(&known, remote, node))
+    }
+
+    /// Returns true if a broker was found that neither the plan nor a migration has recorded.
+    pub fn has_new_brokers(&self) -> bool {
+        self.claims(|_, node| self.running.contains(&node.id))
+            .iter()
+            .any(|claim| claim.is_broker && !claim.is_known)
+    }
+
+    /// Compares the brokers that were added with their registrations.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless each is confirmed, or the operator has accepted it.
+    pub fn require_registered(&mut self, ports: &Registrations) -> anyhow::Result<()> {
+        let claims =
+            self.claims(|_, node| self.running.contains(&node.id) && cluster_of(node) == self.cluster);
+        self.require_accepted(identity::unregistered(&claims, ports))
+    }
+
+    /// Adds the `registered` brokers of a cluster, from the surveyed hosts and from their advertised ones.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a registered broker is neither found nor in the fleet, or a process does not fit its registration.
     pub fn add_cluster(
         &mut self,
         cluster_id: Option<&str>,
         registered: &BTreeMap<NodeId, Host>,
+        ports: &Registrations,
     ) -> anyhow::Result<()> {
-        let known = BTreeSet::from_iter(self.fleet.brokers.keys().chain(registered.keys()).copied());
-        let is_member = |it: &SurveyedNode| match &it.cluster_id {
-            Some(id) => Some(id.as_str()) == cluster_id,
-            None => known.contains(&it.id),
-        };
-        self.add(is_member)?;
-        let missing = registered.iter().filter(|(id, _)| !self.running.contains(id));
-        self.survey(missing.filter_map(|(_, host)| self.by_name(host)).collect());
+        let ids = BTreeSet::from_iter(self.running.iter().chain(registered.keys()).copied());
+        let is_member =
+            |_: &Remote, node: &SurveyedNode| is_of_cluster(node, cluster_id) && ids.contains(&node.id);
+        // The host at a broker's address may have another process with that id.
+        let elsewhere = concurrently(&Vec::from_iter(registered), |(id, host)| {
+            let mut nodes =
+                found(&self.hosts).filter(|(remote, node)| node.id == **id && is_member(remote, node));
+            let is_there = |(remote, node)| self.is_known(remote, node) || has_address(remote, host);
+            Ok(self.by_name(host).filter(|_| !nodes.any(is_there)))
+        });
+        self.survey(elsewhere.into_iter().flatten().flatten().collect(), NamedBy::Node);
+        self.require_accepted(identity::unregistered(&self.claims(is_member), ports))?;
         self.add(is_member)?;
         let missing = registered
             .iter()
@@ -160,17 +219,22 @@ impl Discovery {
     /// # Errors
     ///
     /// Fails if two hosts run the same node.
-    pub fn add_controllers<'a>(&mut self, hosts: impl Iterator<Item = &'a str>) -> anyhow::Result<()> {
+    pub fn add_controllers<'a>(
+        &mut self,
+        hosts: impl Iterator<Item = &'a str>,
+        origin: NamedBy,
+    ) -> anyhow::Result<()> {
         for host in hosts {
             // `place` reports a host that it needs and cannot find.
-            self.locate(host).ok();
+            self.locate(host, origin).ok();
         }
-        self.add_members()
+        let cluster = self.cluster.clone();
+        self.add(|_, node| !node.is_broker && cluster_of(node) == cluster)
     }
 
     fn add_members(&mut self) -> anyhow::Result<()> {
         let cluster = self.cluster.clone();
-        self.add(|node| cluster_of(node) == cluster)
+        self.add(|_, node| cluster_of(node) == cluster)
     }
 
     /// Copies the files of the stopped brokers that still have their own, and returns those brokers.
@@ -194,7 +258,7 @@ impl Discovery {
     }
 
     /// Returns the host that has a name or an address. It is surveyed, which may have failed.
-    pub(super) fn locate(&mut self, host: &str) -> anyhow::Result<Remote> {
+    pub(super) fn locate(&mut self, host: &str, origin: NamedBy) -> anyhow::Result<Remote> {
         let reached = Vec::from_iter(
             self.hosts
                 .iter()
@@ -211,7 +275,7 @@ impl Discovery {
         let remote = owner.or(named).cloned().or(self.by_name(host));
         let remote = remote
             .with_context(|| format!("no reachable host of the inventory has the address {host}; add it"))?;
-        self.survey(vec![remote.clone()]);
+        self.survey(vec![remote.clone()], origin);
         Ok(remote)
     }
 
@@ -223,44 +287,114 @@ impl Discovery {
         })
     }
 
-    fn survey(&mut self, remotes: Vec<Remote>) {
+    fn survey(&mut self, remotes: Vec<Remote>, origin: NamedBy) {
         let new = Vec::from_iter(
             BTreeSet::from_iter(remotes)
                 .into_iter()
                 .filter(|it| !self.hosts.contains_key(it)),
         );
-        let results = concurrently(&new, |remote| remote.run(Survey, TIMEOUT));
+        let results = concurrently(&new, |remote| {
+            if origin == NamedBy::Node {
+                remote.require_kafka()?;
+            }
+            let host = remote.run(Survey, TIMEOUT)?;
+            for node in &host.nodes {
+                let sizes = node.files.values().map(|content| content.0.len());
+                require_bounded(sizes).with_context(|| format!("node {}", node.id))?;
+            }
+            Ok(host)
+        });
         let results = results
             .into_iter()
             .map(|it| it.map_err(|error| error_message(&error)));
         self.hosts.extend(new.into_iter().zip(results));
     }
 
-    fn add(&mut self, is_member: impl Fn(&SurveyedNode) -> bool) -> anyhow::Result<()> {
-        let members = found(&self.hosts)
-            .filter(|(_, broker)| is_member(broker))
-            .sorted_by_key(|(_, it)| it.id);
-        for same in members.as_slice().chunk_by(|one, other| one.1.id == other.1.id) {
-            let known = self.fleet.brokers.get(&same[0].1.id).map(|it| &it.remote);
-            let (remote, broker) = *same.iter().find(|it| Some(it.0) == known).unwrap_or(&same[0]);
+    /// Adds the nodes that `is_member` selects, unless they contradict each other or those that were added before.
+    pub(super) fn add(&mut self, is_member: impl Fn(&Remote, &SurveyedNode) -> bool) -> anyhow::Result<()> {
+        let Fleet {
+            controllers, adopted, ..
+        } = &self.fleet;
+        let is_generated = |id| controllers.contains_key(&id) && !adopted.contains_key(&id);
+        let is_added = |remote: &Remote, node: &SurveyedNode| {
+            let mut added = self
+                .fleet
+                .surveyed()
+                .filter(|(id, _)| **id == node.id && self.running.contains(id));
+            added.any(|(_, host)| host.remote == *remote && host.process.unit.name == node.broker.unit.name)
+        };
+        let members = found(&self.hosts).filter(|(remote, node)| {
+            !is_generated(node.id) && (is_member(remote, node) || is_added(remote, node))
+        });
+        let members = members.sorted_by_key(|(_, node)| node.id).collect_vec();
+        let mut nodes = Vec::new();
+        for same in members.chunk_by(|one, other| one.1.id == other.1.id) {
+            let known = self.fleet.brokers.get(&same[0].1.id).map(|host| &host.remote);
+            let (remote, node) = *same
+                .iter()
+                .find(|(remote, _)| Some(*remote) == known)
+                .unwrap_or(&same[0]);
             // One host can have several names.
-            if let Some((other, _)) = same.iter().find(|(_, it)| it.config != broker.config) {
+            if let Some((other_remote, other)) = same
+                .iter()
+                .find(|(_, other)| (other.pid, &other.config) != (node.pid, &node.config))
+            {
                 bail!(
-                    "{} and {} both run a node {}; stop the one that is not part of the cluster",
-                    remote.name,
-                    other.name,
-                    broker.id
+                    "{} and {} have the same id; stop the one that is not part of the cluster",
+                    self.claim(remote, node),
+                    self.claim(other_remote, other)
                 );
             }
-            let Fleet {
-                controllers, adopted, ..
-            } = &self.fleet;
-            let is_generated = controllers.contains_key(&broker.id) && !adopted.contains_key(&broker.id);
-            if !is_generated && self.running.insert(broker.id) {
-                self.fleet.add_node(&self.directory, remote, broker)?;
+            nodes.push((remote, node));
+        }
+        let claims = nodes
+            .iter()
+            .map(|(remote, node)| self.claim(remote, node))
+            .collect_vec();
+        let findings = Vec::from_iter(identity::contradiction(&claims));
+        identity::require_accepted(&findings, &self.accepted)?;
+        if !findings.is_empty() {
+            // It lists all nodes so far, and replaces the earlier list.
+            self.findings.retain(|earlier| earlier.path != findings[0].path);
+            self.findings.extend(findings);
+        }
+        for (remote, node) in nodes {
+            if self.running.insert(node.id) {
+                self.fleet.add_node(&self.directory, remote, node)?;
             }
         }
         Ok(())
+    }
+
+    fn require_accepted(&mut self, findings: Vec<Finding>) -> anyhow::Result<()> {
+        identity::require_accepted(&findings, &self.accepted)?;
+        self.findings.extend(findings);
+        Ok(())
+    }
+
+    fn claims(&self, is_member: impl Fn(&Remote, &SurveyedNode) -> bool) -> Vec<Claim> {
+        let members = found(&self.hosts).filter(|(remote, node)| is_member(remote, node));
+        members.map(|(remote, node)| self.claim(remote, node)).collect()
+    }
+
+    fn claim(&self, remote: &Remote, node: &SurveyedNode) -> Claim {
+        Claim {
+            id: node.id,
+            is_broker: node.is_broker,
+            host: remote.name.clone(),
+            service: Some(Service {
+                unit: node.broker.unit.name.clone(),
+                user: node.broker.account.user.clone(),
+                ports: node.ports.clone(),
+            }),
+            settings: node.settings(),
+            is_known: self.is_known(remote, node),
+        }
+    }
+
+    /// Returns true if the plan or a migration has recorded a node's unit. Only root can change what runs in it.
+    pub(super) fn is_known(&self, remote: &Remote, node: &SurveyedNode) -> bool {
+        node.is_recorded || has_unit(&self.known, remote, node)
     }
 
     /// Lists why one host, or each, has yielded no further broker. Each line follows a line break.
@@ -293,6 +427,23 @@ fn found(
             .flat_map(|it| &it.nodes)
             .map(move |broker| (remote, broker))
     })
+}
+
+fn has_unit(units: &BTreeMap<NodeId, (Remote, String)>, remote: &Remote, node: &SurveyedNode) -> bool {
+    units
+        .get(&node.id)
+        .is_some_and(|(known, unit)| known == remote && *unit == node.broker.unit.name)
+}
+
+/// Returns true if a host has a name or an address.
+fn has_address(remote: &Remote, host: &str) -> bool {
+    remote.name.rsplit('@').next() == Some(host)
+        || matches!(remote.run(Locate(host.to_owned()), TIMEOUT), Ok(true))
+}
+
+/// Returns true unless a node has another cluster id. Old releases store none.
+pub(super) fn is_of_cluster(node: &SurveyedNode, cluster_id: Option<&str>) -> bool {
+    node.cluster_id.as_deref().is_none_or(|id| Some(id) == cluster_id)
 }
 
 /// Returns a value that the brokers of one cluster share. Old releases do not store the cluster id.

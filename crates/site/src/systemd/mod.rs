@@ -26,7 +26,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_tunnel::Route;
 use serde::{Deserialize, Serialize};
 
-pub use self::discover::{Access, Discovery};
+pub use self::discover::{Access, Discovery, NamedBy};
 pub use self::preflight::HostChanges;
 pub(crate) use self::site::Systemd;
 use crate::files::{copies, copy_of, update};

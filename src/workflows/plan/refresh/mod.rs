@@ -76,8 +76,8 @@ pub(crate) fn refresh_plan(
         plan.save_operator_files(&plan.operator_files()?)?;
     }
     let mut log_dir = request.controller_log_dir.clone();
-    let has_new_containers = containers::refresh(&plan, &request.images, &mut log_dir)?;
-    let mut hosts = HostRefresh::begin(&plan, &request.hosts)?;
+    let has_new_containers = containers::refresh(&plan, &request.images, &request.accepted, &mut log_dir)?;
+    let mut hosts = HostRefresh::begin(&plan, &request.hosts, &request.accepted)?;
     let _gateway = attach(&mut plan)?;
     let old = Draft::load(&plan)?;
     let mut changes = Changes {
@@ -165,7 +165,15 @@ pub(crate) fn refresh_plan(
                 .add_clients(&plan, clients.assess(&plan), &changes.accepted);
         }
     }
-    findings.extend([new.pending(&changes.running), new.findings, seen.findings].concat());
+    findings.extend(
+        [
+            new.pending(&changes.running),
+            new.findings,
+            seen.findings,
+            hosts.findings(&request.accepted),
+        ]
+        .concat(),
+    );
     let skipped = seen.outdated.map(|_| "the controllers do not respond");
     result
         .report

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_node::kafka::command_line::is_main_class;
+use kraft_bridge_node::kafka::process::is_main_class;
 
 use super::definition::is_private;
 use super::engine::{Container, Engine};

@@ -11,16 +11,18 @@ use itertools::{Itertools, chain};
 use kraft_bridge_config::keys::{BROKER_ID, NODE_ID, PROCESS_ROLES};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_node::kafka::process::with_overrides;
 use kraft_bridge_node::kafka::{Settings, encode};
 use kraft_bridge_protocol::{NodeId, properties};
 
 use self::mounts::Mounts;
-use self::process::KafkaProcess;
+use self::process::ContainerProcess;
 use super::model::{NamedFile, Origin, Storage};
 use super::references::{self, ValueSource};
 use super::transfer::{self, Files};
 use super::variables::{self, Variables};
 use super::{Broker, Candidate, Exec, check};
+use crate::identity::Claim;
 
 /// A running broker. It contains secrets.
 pub struct Inspected {
@@ -40,10 +42,10 @@ pub struct Inspected {
 ///
 /// Fails if the container or one of the broker's files cannot be read.
 pub(crate) fn inspect(candidate: &Candidate) -> anyhow::Result<Option<Inspected>> {
-    KafkaProcess::find(&candidate.exec)?.map_or(Ok(None), |process| read_broker(candidate, &process))
+    ContainerProcess::find(&candidate.exec)?.map_or(Ok(None), |process| read_broker(candidate, &process))
 }
 
-fn read_broker(candidate: &Candidate, process: &KafkaProcess) -> anyhow::Result<Option<Inspected>> {
+fn read_broker(candidate: &Candidate, process: &ContainerProcess) -> anyhow::Result<Option<Inspected>> {
     let (exec, name) = (&candidate.exec, &candidate.name);
     let (config, settings) = read_config(exec, process)?;
     if settings
@@ -122,6 +124,23 @@ fn read_broker(candidate: &Candidate, process: &KafkaProcess) -> anyhow::Result<
     }))
 }
 
+impl Inspected {
+    /// Returns the broker's claim to be a node of the cluster.
+    pub fn claim(&self) -> Claim {
+        let settings = properties::decode(&self.config).unwrap_or_default();
+        let files = self.broker.files.iter();
+        let files = files.map(|(path, file)| (path.clone(), file.content.clone()));
+        Claim {
+            id: self.id,
+            is_broker: true,
+            host: self.broker.name.clone(),
+            service: None,
+            settings: references::resolve(&settings, &self.broker.environment, &files.collect()),
+            is_known: self.broker.origin.is_generated,
+        }
+    }
+}
+
 impl Broker {
     /// Returns the JVM's JAAS file, which is one of `files`.
     pub fn jaas(&self) -> Option<PathBuf> {
@@ -144,24 +163,25 @@ impl Broker {
     }
 }
 
-fn read_config(exec: &Exec, process: &KafkaProcess) -> anyhow::Result<(Vec<u8>, Settings)> {
+fn read_config(exec: &Exec, process: &ContainerProcess) -> anyhow::Result<(Vec<u8>, Settings)> {
     let path = process.directory.join(&process.config);
-    let Some(mut config) = transfer::download(exec, [&path])?.remove(&path) else {
+    let Some(config) = transfer::download(exec, [&path])?.remove(&path) else {
         bail!(
             "Kafka was started with {}, which is not a file now; start it with a file that stays in place",
             path.display()
         );
     };
-    if !process.overrides.is_empty() {
-        let overrides = encode(&process.overrides.iter().cloned().collect());
-        config.extend(format!("\n\n# From --override.\n{overrides}").bytes());
-    }
+    let config = with_overrides(config, &process.overrides);
     let settings = properties::decode(&config).with_context(|| format!("cannot parse {}", path.display()))?;
     Ok((config, settings))
 }
 
 /// Returns the variables that a new container needs. `chosen` are the names of those that the user set.
-fn environment(process: &KafkaProcess, settings: &Settings, chosen: &[String]) -> anyhow::Result<Variables> {
+fn environment(
+    process: &ContainerProcess,
+    settings: &Settings,
+    chosen: &[String],
+) -> anyhow::Result<Variables> {
     let absolute = |option: &String| match option.split_once('=') {
         Some((name @ "-Dlog4j.configuration", url)) if let Some(path) = url.strip_prefix("file:") => {
             format!("{name}=file:{}", process.absolute(path).display())
@@ -171,7 +191,7 @@ fn environment(process: &KafkaProcess, settings: &Settings, chosen: &[String]) -
         }
         _ => option.clone(),
     };
-    let options = process.options.iter().map(absolute).collect_vec();
+    let options = process.options.iter().flatten().map(absolute).collect_vec();
     let mut environment = variables::inherited(&process.variables, chosen);
     environment.retain(|_, value| !process.addresses.contains(value));
     environment.extend(variables::from_options(&options, &process.addresses));
@@ -221,6 +241,7 @@ fn read_files(
         exec,
         further.difference(&paths).filter(|path| path.is_absolute()),
     )?);
+    references::require_bounded(files.values().map(Vec::len))?;
     Ok((files, resolved))
 }
 
@@ -242,7 +263,11 @@ fn generated_id(exec: &Exec, log_dirs: &[PathBuf]) -> anyhow::Result<NodeId> {
     )
 }
 
-fn read_origin(candidate: &Candidate, process: &KafkaProcess, settings: Settings) -> anyhow::Result<Origin> {
+fn read_origin(
+    candidate: &Candidate,
+    process: &ContainerProcess,
+    settings: Settings,
+) -> anyhow::Result<Origin> {
     let installation = check::installation(&candidate.exec, process.home().as_deref())?;
     // Docker's default host name is the start of the container's id.
     let name = &process.host_name;

@@ -4,23 +4,19 @@ use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, bail};
 use itertools::Itertools;
-use kraft_bridge_node::kafka::command_line::{is_main_class, parse};
+use kraft_bridge_node::kafka::process::{self, KafkaProcess};
 use kraft_bridge_plan::quoted;
 
 use crate::containers::transfer::{self, Files};
-use crate::containers::variables::Variables;
 use crate::containers::{Exec, User};
 
 /// A running JVM with its container's surroundings.
-#[derive(Default)]
-pub(super) struct KafkaProcess {
-    /// The arguments between `java` and the main class.
-    pub(super) options: Vec<String>,
-    pub(super) config: PathBuf,
-    pub(super) overrides: Vec<(String, String)>,
+#[derive(derive_more::Deref)]
+pub(super) struct ContainerProcess {
+    /// The JVM. Its variables are the container's if its own cannot be read.
+    #[deref]
+    pub(super) kafka: KafkaProcess,
     pub(super) user: User,
-    /// Its variables, or the container's if they cannot be read.
-    pub(super) variables: Variables,
     /// Its working directory, or the container's if that cannot be read.
     pub(super) directory: PathBuf,
     /// The content of `mountinfo`.
@@ -30,9 +26,9 @@ pub(super) struct KafkaProcess {
     pub(super) addresses: Vec<String>,
 }
 
-impl KafkaProcess {
+impl ContainerProcess {
     /// Returns `None` if the container does not run Kafka.
-    pub(super) fn find(exec: &Exec) -> anyhow::Result<Option<KafkaProcess>> {
+    pub(super) fn find(exec: &Exec) -> anyhow::Result<Option<ContainerProcess>> {
         let patterns = "/proc/[0-9]*/cmdline /proc/[0-9]*/mountinfo /proc/self/mountinfo";
         let files = match transfer::download_matching(exec, patterns) {
             // Kafka's start script needs a shell.
@@ -46,46 +42,23 @@ impl KafkaProcess {
             .filter_map(|path| path.parent())
             .dedup()
             .filter(|entry| text(&files, entry.join("mountinfo")) == mounts);
-        let found =
-            own.filter_map(|entry| Some((entry, KafkaProcess::parse(&text(&files, entry.join("cmdline")))?)));
+        let found = own.filter_map(|entry| {
+            let cmdline = text(&files, entry.join("cmdline"));
+            // A script or an init process may have the same arguments.
+            let kafka = KafkaProcess::parse(&cmdline, "").filter(KafkaProcess::is_java)?;
+            Some((entry, cmdline, (kafka.config, kafka.overrides)))
+        });
         // A child has its parent's command line until it executes another program.
-        let Ok(found) = found
-            .dedup_by(|a, b| (&a.1.config, &a.1.overrides) == (&b.1.config, &b.1.overrides))
-            .at_most_one()
-        else {
+        let Ok(found) = found.dedup_by(|one, other| one.2 == other.2).at_most_one() else {
             bail!("it runs several Kafka processes; give each broker its own container");
         };
-        found
-            .map(|(entry, process)| {
-                KafkaProcess {
-                    mounts: mounts.clone(),
-                    ..process
-                }
-                .with_details(exec, entry)
-            })
-            .transpose()
+        let read =
+            |(entry, cmdline, _): (&Path, String, _)| ContainerProcess::read(exec, entry, &cmdline, &mounts);
+        found.map(read).transpose()
     }
 
-    fn parse(command_line: &str) -> Option<KafkaProcess> {
-        let arguments = command_line.split_terminator('\0').collect_vec();
-        // A script or an init process may have the same arguments.
-        let (_, rest) = arguments
-            .split_first()
-            .filter(|(program, _)| program.ends_with("java"))?;
-        let (config, overrides) = parse(&arguments)?;
-        Some(KafkaProcess {
-            options: rest
-                .iter()
-                .take_while(|it| !is_main_class(it))
-                .map(|it| (*it).to_owned())
-                .collect(),
-            config: config.into(),
-            overrides,
-            ..KafkaProcess::default()
-        })
-    }
-
-    fn with_details(self, exec: &Exec, entry: &Path) -> anyhow::Result<KafkaProcess> {
+    /// Reads the process with the directory `entry` in `/proc`.
+    fn read(exec: &Exec, entry: &Path, cmdline: &str, mounts: &str) -> anyhow::Result<ContainerProcess> {
         let patterns = format!(
             "{0}/status {0}/environ /proc/self/environ /proc/sys/kernel/hostname /etc/hosts",
             quoted(entry)
@@ -95,27 +68,30 @@ impl KafkaProcess {
         if environ.is_empty() {
             environ = text(&files, "/proc/self/environ");
         }
-        let variables = environ.split('\0').filter_map(|entry| entry.split_once('='));
         let directory = exec.script(&format!("cd -P {}/cwd; pwd", quoted(entry)))?;
         let host_name = text(&files, "/proc/sys/kernel/hostname").trim().to_owned();
-        Ok(KafkaProcess {
-            user: user(&text(&files, entry.join("status")))
-                .context("Kafka has exited; run the command again when it is up")?,
-            variables: variables
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect(),
+        let (kafka, user) = KafkaProcess::parse(cmdline, &environ)
+            .zip(process::user(&text(&files, entry.join("status"))))
+            .context("Kafka has exited; run the command again when it is up")?;
+        Ok(ContainerProcess {
+            kafka,
+            user: User {
+                uid: user.uid,
+                gid: user.gid,
+                groups: user.groups,
+            },
             directory: String::from_utf8_lossy(&directory).trim_end().into(),
+            mounts: mounts.to_owned(),
             addresses: addresses(&text(&files, "/etc/hosts"), &host_name),
             host_name,
-            ..self
         })
     }
 
     /// Returns the directory of Kafka's installation. Its scripts name the jars relative to themselves.
     pub(super) fn home(&self) -> Option<PathBuf> {
         let before = |marker| {
-            self.class_path()
-                .rev()
+            self.class_path
+                .rsplit(':')
                 .find_map(|entry| Some(entry.split_once(marker)?.0))
         };
         before("bin/../")
@@ -128,22 +104,12 @@ impl KafkaProcess {
     pub(super) fn own_class_path(&self) -> String {
         let libs = ["libs", "share/java/kafka"].map(|it| self.home().unwrap_or_default().join(it));
         let entries = self
-            .class_path()
+            .class_path
+            .split(':')
             .filter(|entry| !entry.is_empty() && !entry.contains("bin/../"));
         entries
             .filter(|entry| libs.iter().all(|it| Path::new(entry).parent() != Some(it)))
             .join(":")
-    }
-
-    fn class_path(&self) -> impl DoubleEndedIterator<Item = &str> {
-        let mut rest = self
-            .options
-            .iter()
-            .skip_while(|option| !matches!(option.as_str(), "-cp" | "-classpath"));
-        rest.nth(1)
-            .or(self.variables.get("CLASSPATH"))
-            .map_or("", String::as_str)
-            .split(':')
     }
 
     /// Returns an absolute path without `..`, which would need the same directories in another image.
@@ -169,19 +135,6 @@ fn text(files: &Files, path: impl AsRef<Path>) -> String {
     String::from_utf8_lossy(files.get(path.as_ref()).map_or(&[], Vec::as_slice)).into_owned()
 }
 
-/// Returns the effective ids in `/proc/PID/status`.
-fn user(status: &str) -> Option<User> {
-    let ids = |label| -> Option<Vec<u32>> {
-        let line = status.lines().find_map(|line| line.strip_prefix(label))?;
-        line.split_whitespace().map(|id| id.parse().ok()).collect()
-    };
-    Some(User {
-        uid: *ids("Uid:")?.get(1)?,
-        gid: *ids("Gid:")?.get(1)?,
-        groups: ids("Groups:")?,
-    })
-}
-
 fn addresses(hosts: &str, host_name: &str) -> Vec<String> {
     let address = |line: &str| {
         let mut words = line.split_whitespace();
@@ -189,6 +142,21 @@ fn addresses(hosts: &str, host_name: &str) -> Vec<String> {
         (!address.is_loopback() && words.any(|name| name == host_name)).then(|| address.to_string())
     };
     hosts.lines().filter_map(address).collect()
+}
+
+#[cfg(test)]
+impl ContainerProcess {
+    /// Returns a process of root whose arguments are the words of `line`.
+    pub(super) fn with_arguments(line: &str) -> ContainerProcess {
+        ContainerProcess {
+            kafka: KafkaProcess::parse(&line.replace(' ', "\0"), "").unwrap(),
+            user: User::default(),
+            directory: PathBuf::new(),
+            mounts: String::new(),
+            host_name: String::new(),
+            addresses: Vec::new(),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -206,26 +174,12 @@ mod tests {
             ("/plugins/*:/opt/kafka/libs/*", "/opt/kafka"),
             ("/plugins/*:/usr/share/java/kafka/a.jar", "/usr"),
         ] {
-            let process = KafkaProcess::parse(&format!("java\0-cp\0{class_path}\0kafka.Kafka\0f\0")).unwrap();
+            let process = ContainerProcess::with_arguments(&format!("java -cp {class_path} kafka.Kafka f"));
             assert_eq!(
                 (process.home(), process.own_class_path().as_str()),
                 (Some(home.into()), "/plugins/*")
             );
         }
-        assert!(KafkaProcess::parse("tini\0java\0kafka.Kafka\0f\0").is_none());
-    }
-
-    #[test]
-    fn user_has_the_effective_ids() {
-        let expected = User {
-            uid: 1001,
-            gid: 0,
-            groups: vec![4, 5],
-        };
-        assert_eq!(
-            user("Uid:\t0\t1001\t0\t0\nGid:\t7\t0\t0\t0\nGroups:\t4 5 \n"),
-            Some(expected)
-        );
     }
 
     #[test]

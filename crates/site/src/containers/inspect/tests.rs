@@ -26,13 +26,14 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
         "-Dlog4j.configuration=file:~/bin/../log4j",
         "-Dkafka.logs.dir=~/logs",
     ];
-    let process = KafkaProcess {
-        options: options.map(expand).into(),
-        config: "config".into(),
-        overrides: vec![("log.dirs".to_owned(), expand("~/data"))],
+    let line = format!(
+        "java {} kafka.Kafka config --override log.dirs=~/data",
+        options.join(" ")
+    );
+    let process = ContainerProcess {
         directory: root.clone(),
         mounts: expand("2 1 8:1 / ~/data rw - ext4 /dev/a rw"),
-        ..KafkaProcess::default()
+        ..ContainerProcess::with_arguments(&expand(&line))
     };
     let candidate = Candidate {
         name: "kafka".to_owned(),
