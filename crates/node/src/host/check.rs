@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use anyhow::{Context, ensure};
+use itertools::Itertools;
 use kraft_bridge_files::atomic_file::parent;
 use kraft_bridge_files::user::{User, nearest_existing};
 use kraft_bridge_terminal::error_message;
@@ -39,8 +40,10 @@ pub struct Readiness {
     pub problem: Option<String>,
     /// True if its release or its program is not installed yet.
     pub lacks_software: bool,
-    /// A controller's user, if it does not exist yet.
-    pub new_user: Option<String>,
+    /// The user that the node runs as.
+    pub user: String,
+    /// True if that user does not exist yet.
+    pub lacks_user: bool,
     /// The files and directories that its installation, stop and start write.
     pub paths: BTreeSet<PathBuf>,
     /// Its start command.
@@ -49,16 +52,18 @@ pub struct Readiness {
 
 impl Check {
     pub(super) fn run(self) -> anyhow::Result<Vec<Readiness>> {
-        let (ledger, missing) = (
-            Ledger::read()?,
-            Vec::from_iter(self.0.iter().map(missing_software)),
-        );
+        let ledger = Ledger::read()?;
+        let definitions: Vec<_> = self.0.into_iter().map(Definition::confirmed).try_collect()?;
+        let missing = Vec::from_iter(definitions.iter().map(missing_software));
         let bytes = BTreeSet::from_iter(missing.iter().flatten().flatten())
             .iter()
             .map(|(_, bytes)| bytes)
             .sum();
         let check = |(definition, missing): (&Definition, anyhow::Result<Option<(PathBuf, u64)>>)| {
-            let mut readiness = Readiness::default();
+            let mut readiness = Readiness {
+                user: definition.broker.account.user.clone(),
+                ..Readiness::default()
+            };
             let result = missing
                 .and_then(|it| it.map_or(Ok(()), |(home, _)| readiness.check_installation(&home, bytes)));
             let result = result.and_then(|()| readiness.check_start(definition, &ledger));
@@ -67,7 +72,7 @@ impl Check {
                 ..readiness
             }
         };
-        Ok(self.0.iter().zip(missing).map(check).collect())
+        Ok(definitions.iter().zip(missing).map(check).collect())
     }
 }
 
@@ -89,7 +94,7 @@ impl Readiness {
             Resolved::new(definition, ledger)?,
             definition.broker.account.find()?,
         );
-        self.new_user = user.is_none().then(|| definition.broker.account.user.clone());
+        self.lacks_user = user.is_none();
         self.command = resolved.command.join(" ");
         self.paths.extend(
             resolved

@@ -193,6 +193,16 @@ pub(super) fn option_variables(variables: &Variables) -> impl Iterator<Item = (&
     names.filter_map(|name| Some((*name, variables.get(*name)?)))
 }
 
+/// Returns true if a controller on another host would make use of a broker's option.
+pub(super) fn is_for_controller(option: &str) -> bool {
+    let is_default = option
+        .strip_prefix(MANAGEMENT)
+        .is_some_and(|rest| DEFAULT_JMX.contains(&rest));
+    // The other words are the arguments of Kafka's script.
+    let is_of_jvm = starts_with_any(option, &["-D", "-X", "--"]) || starts_with_any(option, &AGENTS);
+    is_of_jvm && !is_default && !starts_with_any(option, &ONLY_FOR_BROKER) && !option.starts_with(RMI_HOST)
+}
+
 /// Returns the ports of the agents and of JMX.
 pub fn ports(variables: &Variables) -> BTreeSet<u16> {
     options(variables)

@@ -29,7 +29,7 @@ pub struct Install {
 
 impl Install {
     pub(super) fn run(self, input: impl Read) -> anyhow::Result<()> {
-        let (definition, mut ledger) = (&*self.definition, Ledger::lock()?);
+        let (definition, mut ledger) = (&self.definition.confirmed()?, Ledger::lock()?);
         match &definition.software {
             Software::Release(archive) if !archive.is_installed()? => unpack(archive, input, &mut ledger)?,
             Software::Bridge(_) if !has_bridge()? => copy_bridge(&mut ledger)?,

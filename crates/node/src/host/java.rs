@@ -36,39 +36,48 @@ const NOT_TRIED: [&str; 9] = [
     "-Xlog", "-Xrun", "-XX:+AlwaysPreTouch", "-XX:+UseLargePages", "-XX:StartFlightRecording", "-XX:ArchiveClassesAtExit",
     "-XX:SoftMaxHeapSize", "-XX:MinHeapSize", "-XX:LogFile",
 ];
+/// The runtime that Kafka's scripts use by default.
+const DEFAULT: &str = "/usr/bin/java";
 
-/// Returns the path of `java` for a node: the broker's own if it is recent enough, or else the oldest that is.
+/// Returns the path of `java` for a node: the broker's own if it is recent enough, or else the oldest that is. A
+/// broker on another host can only prefer one of the runtimes that root has installed here.
 pub(super) fn choose(definition: &Definition) -> anyhow::Result<PathBuf> {
-    let own = own(&definition.broker);
+    let own = definition.is_beside_broker().then(|| own(&definition.broker));
     let required = match &definition.software {
         Software::Release(archive) if archive.version().0 >= 4 => 17,
         Software::Release(_) => 8,
-        Software::Old | Software::Bridge(_) => return Ok(own),
+        Software::Old => return own.context("a controller cannot run the installation of another host"),
+        Software::Bridge(_) => return Ok(own.unwrap_or(DEFAULT.into())),
     };
-    if feature_release(&own) >= Some(required) {
-        return Ok(own);
+    let mut owners = vec![0];
+    if let Some(own) = own {
+        if feature_release(&own) >= Some(required) {
+            return Ok(own);
+        }
+        owners.extend(definition.broker.account.find()?.map(|user| user.uid));
     }
-    let homes = LOCATIONS
-        .iter()
-        .flat_map(fs::read_dir)
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path());
-    let user = definition.broker.account.find()?.map_or(0, |it| it.uid);
-    let launchers = homes.map(|home| home.join("bin/java"));
-    let trusted = launchers.filter(|java| java.metadata().is_ok_and(|it| [0, user].contains(&it.uid())));
-    let suitable =
-        trusted.filter_map(|java| Some((feature_release(&java).filter(|it| *it >= required)?, java)));
+    let homes = LOCATIONS.iter().flat_map(fs::read_dir).flatten().flatten();
+    let launchers = homes.map(|home| home.path().join("bin/java"));
+    // The owner of the home or of `bin` could replace the launcher.
+    let is_owned = |path: &Path| path.metadata().is_ok_and(|file| owners.contains(&file.uid()));
+    let trusted = launchers.filter(|java| java.ancestors().take(3).all(is_owned));
+    let suitable = trusted.filter_map(|java| {
+        Some((
+            feature_release(&java).filter(|release| *release >= required)?,
+            java,
+        ))
+    });
     // A short name with the release, such as `jre-17`, is a link that survives updates.
     let best = suitable.min_by_key(|(release, java)| {
         (
+            java.canonicalize().ok().as_ref() != Some(&definition.broker.runtime),
             *release,
             !java.to_string_lossy().contains(&release.to_string()),
             java.as_os_str().len(),
             java.clone(),
         )
     });
-    let default = Some(PathBuf::from("/usr/bin/java")).filter(|java| feature_release(java) >= Some(required));
+    let default = Some(PathBuf::from(DEFAULT)).filter(|java| feature_release(java) >= Some(required));
     best.map(|(_, java)| java).or(default).with_context(|| {
         let known = PACKAGES
             .iter()

@@ -19,6 +19,7 @@ mod ledger;
 mod model;
 mod process;
 mod render;
+mod restrict;
 mod service;
 mod survey;
 mod systemctl;
@@ -41,6 +42,7 @@ pub use self::check::{Check, Readiness};
 pub use self::install::Install;
 pub use self::ledger::LEDGER;
 pub use self::model::{Broker, Content, Controller, Definition, KnownController, Role, Software, Unit};
+pub use self::restrict::Restricted;
 pub use self::service::{Finish, Start, Stop};
 pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
 

@@ -158,6 +158,14 @@ pub enum Software {
 }
 
 impl Definition {
+    /// Replaces the account that a broker on another host has reported with one that this host confirms.
+    pub(super) fn confirmed(mut self) -> anyhow::Result<Definition> {
+        if let Some(controller) = self.controller().filter(|_| !self.is_beside_broker()) {
+            self.broker.account = self.broker.account.for_controller(&controller.directories)?;
+        }
+        Ok(self)
+    }
+
     /// Returns `None` if the node keeps its unit.
     pub(super) fn controller(&self) -> Option<&Controller> {
         match &self.role {

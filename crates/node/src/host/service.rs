@@ -148,7 +148,7 @@ impl Stop {
 
 impl Start {
     pub(super) fn run(self) -> anyhow::Result<()> {
-        let (definition, mut ledger) = (&*self.0, Ledger::lock()?);
+        let (definition, mut ledger) = (&self.0.confirmed()?, Ledger::lock()?);
         let (unit, Resolved { files, generated, .. }) =
             (definition.unit.as_str(), Resolved::new(definition, &ledger)?);
         ledger.add_variables(unit, generated);

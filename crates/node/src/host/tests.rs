@@ -215,6 +215,60 @@ fn controller_on_another_host_has_copies_and_not_the_brokers_address() {
 }
 
 #[test]
+fn controller_on_another_host_gets_only_allowed_options_and_variables() {
+    let options = format!("{JAAS} {AGENT} -Dmade.up=secret -XX:+UseG1GC -Dlog4j.configuration=a");
+    let unit = [
+        ("KAFKA_OPTS", options.as_str()),
+        ("JMX_PORT", "9990"),
+        ("LD_LIBRARY_PATH", "/made-up"),
+        ("UNUSED", "1"),
+        ("STORE_PASSWORD", "made-up"),
+    ];
+    let mut definition = controller(broker(&unit, &[], ""), Some(&[]));
+    definition.broker.plugins = vec!["/plugins/*".into()];
+    let settings =
+        b"config.providers.e.class=a.EnvVarConfigProvider\na=${e:STORE_PASSWORD}\nb=${e:LD_LIBRARY_PATH}";
+    let settings = kraft_bridge_protocol::properties::decode(settings).unwrap();
+
+    let restricted = definition.broker.restricted(&settings);
+
+    assert_eq!(
+        restricted.omitted,
+        ["JMX_PORT", "-javaagent:/opt/jmx-1.0.1.jar", "-Dmade.up"]
+    );
+    assert_eq!(restricted.required, ["LD_LIBRARY_PATH"]);
+    assert!(!environment::is_input(
+        &restricted.broker,
+        "/plugins/a.jar".as_ref()
+    ));
+    definition.broker = restricted.broker;
+    assert_eq!(
+        render(&definition, "/usr/bin/java").unwrap().0,
+        [
+            "KAFKA_HEAP_OPTS=-Xmx2G",
+            &format!("KAFKA_OPTS={JAAS} -XX:+UseG1GC"),
+            "LOG_DIR=/var/log/kafka-controller",
+            "STORE_PASSWORD=made-up"
+        ]
+    );
+}
+
+#[test]
+fn controller_on_another_host_does_not_run_the_brokers_launcher() {
+    let home = tempfile::tempdir().unwrap();
+    let launcher = home.path().join("bin/java");
+    fs::create_dir(home.path().join("bin")).unwrap();
+    fs::write(&launcher, "").unwrap();
+    fs::write(home.path().join("release"), "JAVA_VERSION=\"17.0.15\"\n").unwrap();
+    let mut broker = broker(&[], &[], "");
+    (broker.broker.launcher, broker.broker.runtime) = (launcher.clone(), launcher.clone());
+
+    let chosen = [None, Some(&[][..])].map(|copies| java::choose(&controller(broker.clone(), copies)).ok());
+
+    assert_eq!(chosen.map(|java| java == Some(launcher.clone())), [true, false]);
+}
+
+#[test]
 fn text_of_a_process_adds_no_line_to_a_unit() {
     let mut definition = broker(&[], &[], "");
     definition.broker.output = Some(("/logs/100% $a".into(), false));

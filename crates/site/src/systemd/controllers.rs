@@ -98,6 +98,7 @@ impl Discovery {
                     remote,
                     unit,
                     port_offset,
+                    is_restricted: true,
                 },
             );
         }

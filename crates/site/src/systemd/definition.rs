@@ -15,16 +15,7 @@ use crate::files::read;
 use crate::remote::Remote;
 
 impl Fleet {
-    /// Returns the node whose process a node gets: the node itself, else a broker on its host, else the first broker.
-    pub(super) fn template(&self, plan: &Plan, node: &Node) -> NodeId {
-        let nearest = plan
-            .manifest
-            .brokers()
-            .min_by_key(|broker| broker.host != node.host);
-        nearest.filter(|_| !self.keeps_unit(node)).unwrap_or(node).id
-    }
-
-    fn keeps_unit(&self, node: &Node) -> bool {
+    pub(super) fn keeps_unit(&self, node: &Node) -> bool {
         node.broker.is_some() || self.adopted.contains_key(&node.id)
     }
 
@@ -58,9 +49,10 @@ impl Fleet {
     ) -> anyhow::Result<Definition> {
         let (remote, Stop { unit, cluster_id, .. }) = self.place(plan, node)?;
         let (broker, config) = (
-            self.broker(plan, self.template(plan, node))?,
+            self.broker(plan, self.template_id(plan, node))?,
             plan.config(node, stage),
         );
+        let mut process = self.template(plan, node, program, stage)?.process;
         let uses_zookeeper = !matches!(stage, Stage::Kraft | Stage::Final);
         let role = match self.controllers.get(&node.id) {
             Some(_) if self.keeps_unit(node) => Role::AdoptedController { uses_zookeeper },
@@ -71,7 +63,7 @@ impl Fleet {
                     broker
                         .files
                         .iter()
-                        .filter(|file| environment::is_input(&broker.process, file))
+                        .filter(|file| environment::is_input(&process, file))
                         .cloned()
                         .collect()
                 }),
@@ -103,16 +95,15 @@ impl Fleet {
             ),
             _ => Software::Release(self.archive(plan, program)?.clone()),
         };
-        let (mut broker, config) = (broker.process.clone(), Content(read(&config)?));
-        broker.peers = plan.manifest.brokers().map(|it| it.host.clone()).collect();
+        process.peers = plan.manifest.brokers().map(|it| it.host.clone()).collect();
         Ok(Definition {
             id: node.id,
             unit,
             cluster_id,
-            broker,
+            broker: process,
             role,
             software,
-            config,
+            config: Content(read(&config)?),
         })
     }
 
@@ -138,7 +129,7 @@ impl Fleet {
         })
     }
 
-    fn broker(&self, plan: &Plan, id: NodeId) -> anyhow::Result<&BrokerHost> {
+    pub(super) fn broker(&self, plan: &Plan, id: NodeId) -> anyhow::Result<&BrokerHost> {
         self.brokers.get(&id).or(self.adopted.get(&id)).with_context(|| {
             format!(
                 "the host of node {id} is unknown; run `kraft-bridge plan --refresh {} --ssh HOST`",

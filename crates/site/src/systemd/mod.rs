@@ -11,6 +11,7 @@ mod definition;
 mod discover;
 mod preflight;
 mod site;
+mod template;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -62,6 +63,9 @@ struct ControllerHost {
     remote: Remote,
     unit: String,
     port_offset: u16,
+    /// False in a plan of version 0.3.0, whose controllers may already run all code of their brokers.
+    #[serde(default)]
+    is_restricted: bool,
 }
 
 impl Fleet {

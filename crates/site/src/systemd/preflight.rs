@@ -9,6 +9,7 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_node::host::{Check, Readiness, Software};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{Escaped, short_list};
 use kraft_bridge_terminal::error_message;
 use serde::Serialize;
@@ -25,9 +26,17 @@ pub struct HostChanges(BTreeMap<String, Changes>);
 
 #[derive(Debug, Default, Serialize)]
 struct Changes {
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    nodes: BTreeMap<NodeId, Service>,
     paths: BTreeSet<PathBuf>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     users: BTreeSet<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Service {
+    unit: String,
+    user: String,
 }
 
 impl Fleet {
@@ -51,15 +60,30 @@ impl Fleet {
                     .map(|it| Code::UnitNeedsReview.at(&remote.name, format!("{}: {it}", process.unit.name))),
             );
         }
-        for (host, _, readiness) in self.check(plan, launches, TIMEOUT) {
+        findings.extend(self.withheld_code(plan, launches.clone()));
+        for (host, (node, ..), readiness) in self.check(plan, launches, TIMEOUT) {
+            if let Ok((_, stop)) = self.place(plan, node) {
+                changes.add_node(&host, node, &stop.unit, &readiness);
+            }
             findings.extend(
                 readiness
                     .problem
                     .map(|problem| Code::HostNotReady.at(&host, problem)),
             );
-            changes.add(&host, readiness.paths, readiness.new_user);
+            changes.add(&host, readiness.paths);
         }
         (findings.into_iter().sorted().dedup().collect(), changes)
+    }
+
+    /// Reports the code of a broker that controllers on other hosts get only with the operator's consent. A launch
+    /// without a definition is left to [`Fleet::check`].
+    pub(super) fn withheld_code<'a>(
+        &self,
+        plan: &Plan,
+        launches: impl Iterator<Item = Launch<'a>>,
+    ) -> Vec<Finding> {
+        let templates = launches.flat_map(|(node, program, stage)| self.template(plan, node, program, stage));
+        templates.filter_map(|template| template.finding).collect()
     }
 
     /// Checks launches, in one round trip to each host. Returns each with the name of its host.
@@ -146,19 +170,41 @@ impl HostChanges {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, host: &str, paths: BTreeSet<PathBuf>, user: Option<String>) {
+    pub(super) fn add(&mut self, host: &str, paths: BTreeSet<PathBuf>) {
         if !paths.is_empty() {
+            self.0.entry(host.to_owned()).or_default().paths.extend(paths);
+        }
+    }
+
+    fn add_node(&mut self, host: &str, node: &Node, unit: &str, readiness: &Readiness) {
+        // A host that was not reached has not named the user.
+        if !readiness.user.is_empty() {
             let changes = self.0.entry(host.to_owned()).or_default();
-            changes.paths.extend(paths);
-            changes.users.extend(user);
+            let service = Service {
+                unit: unit.to_owned(),
+                user: readiness.user.clone(),
+            };
+            changes.nodes.insert(node.id, service);
+            changes
+                .users
+                .extend(readiness.lacks_user.then(|| readiness.user.clone()));
         }
     }
 }
 
 impl fmt::Display for HostChanges {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (host, Changes { paths, users }) in &self.0 {
-            writeln!(f, "  {}", Escaped(host))?;
+        for (host, Changes { nodes, paths, users }) in &self.0 {
+            let services = nodes
+                .iter()
+                .map(|(id, Service { unit, user })| format!("node {id} in {unit} as {user}"));
+            let separator = if nodes.is_empty() { "" } else { ": " };
+            writeln!(
+                f,
+                "  {}{separator}{}",
+                Escaped(host),
+                Escaped(&services.format(", ").to_string())
+            )?;
             paths
                 .iter()
                 .try_for_each(|path| writeln!(f, "    {}", Escaped(&path.to_string_lossy())))?;

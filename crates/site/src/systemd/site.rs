@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_node::host::{Content, Finish, Install, Readiness, Role, Software, Start};
 use kraft_bridge_plan::{Node, Program};
 use kraft_bridge_protocol::NodeId;
@@ -40,6 +40,14 @@ impl<'a> Systemd<'a> {
         services: &[&Service<'_>],
     ) -> anyhow::Result<BTreeMap<(NodeId, Program), Readiness>> {
         let launches = services.iter().map(|it| (it.node, it.program, it.stage));
+        for finding in self.fleet.withheld_code(self.hosts.plan, launches.clone()) {
+            ensure!(
+                finding.severity != Severity::Blocker,
+                "{}; to give it those, add `--accept {}`",
+                finding.problem,
+                finding.code
+            );
+        }
         let checked = self
             .fleet
             .check(self.hosts.plan, launches, self.hosts.supervisor.timeout);
@@ -67,7 +75,7 @@ impl<'a> Systemd<'a> {
                     path.clone(),
                     Content(read(&copy_of(
                         &plan.hosts(),
-                        self.fleet.template(plan, node),
+                        self.fleet.template_id(plan, node),
                         path,
                     ))?),
                 );
@@ -176,7 +184,7 @@ impl Site for Systemd<'_> {
         });
         for (node, result) in plan.manifest.nodes.iter().zip(results) {
             match result {
-                Ok((remote, paths)) => changes.add(&remote.name, paths, None),
+                Ok((remote, paths)) => changes.add(&remote.name, paths),
                 Err(error) => findings.push(Code::HostNotCleanedUp.at(title(node), error_message(&error))),
             }
         }

@@ -1,0 +1,105 @@
+//! Decides which parts of a broker's process a node gets.
+
+use kraft_bridge_config::Properties;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_node::host::Broker;
+use kraft_bridge_node::kafka::Settings;
+use kraft_bridge_node::kafka::classes::required_classes;
+use kraft_bridge_plan::{Node, Plan, Program, Stage};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::short_list;
+
+use super::Fleet;
+
+/// The packages of the classes that a release contains.
+const KAFKA_PACKAGES: [&str; 3] = ["kafka.", "org.apache.kafka.", "com.sun.security."];
+
+/// The process that a node is modeled on.
+pub(super) struct Template {
+    pub(super) process: Broker,
+    /// The parts that a controller on another host gets only if the operator accepts this finding.
+    pub(super) finding: Option<Finding>,
+}
+
+impl Fleet {
+    /// Returns the node whose process a node gets: the node itself, else a broker on its host, else the first broker.
+    pub(super) fn template_id(&self, plan: &Plan, node: &Node) -> NodeId {
+        let nearest = plan
+            .manifest
+            .brokers()
+            .min_by_key(|broker| broker.host != node.host);
+        nearest.filter(|_| !self.keeps_unit(node)).unwrap_or(node).id
+    }
+
+    /// Returns the process for a node that runs `program` with the plan's file for `stage`.
+    pub(super) fn template(
+        &self,
+        plan: &Plan,
+        node: &Node,
+        program: Program,
+        stage: Stage,
+    ) -> anyhow::Result<Template> {
+        let id = self.template_id(plan, node);
+        let broker = self.broker(plan, id)?;
+        let mut template = Template {
+            process: broker.process.clone(),
+            finding: None,
+        };
+        let controller = self.controllers.get(&node.id);
+        if !controller
+            .is_some_and(|place| place.is_restricted && place.remote != broker.remote && id != node.id)
+        {
+            return Ok(template);
+        }
+        let file = Properties::read(&plan.config(node, stage))?;
+        let settings = Settings::from_iter(
+            file.with_prefix("")
+                .map(|(key, value)| (key.to_owned(), value.to_owned())),
+        );
+        let restricted = broker.process.restricted(&settings);
+        let (mut required, mut omitted) = (restricted.required, Vec::new());
+        if program != Program::KraftBridge {
+            let plugins = broker
+                .process
+                .plugins
+                .iter()
+                .map(|path| path.display().to_string());
+            omitted = restricted.omitted;
+            if needs_plugins(&settings) {
+                &mut required
+            } else {
+                &mut omitted
+            }
+            .extend(plugins);
+        }
+        let (is_required, parts) = (!required.is_empty(), short_list(required.iter().chain(&omitted)));
+        let finding = |verb: &str| {
+            let problem = format!("controller {} {verb} {parts} of broker {id}", node.id);
+            Code::CodeFromBroker.at(node.host.to_string(), problem)
+        };
+        let accepted = finding("will run with");
+        if !parts.is_empty()
+            && plan
+                .manifest
+                .accepted
+                .iter()
+                .any(|acceptance| acceptance.covers(&accepted))
+        {
+            template.finding = Some(accepted.with_severity(Severity::Info));
+            return Ok(template);
+        }
+        template.process = restricted.broker;
+        template.finding = if is_required {
+            Some(finding("needs"))
+        } else {
+            (!parts.is_empty()).then(|| finding("will run without").with_severity(Severity::Warning))
+        };
+        Ok(template)
+    }
+}
+
+/// Returns true if a configuration names a class that no release contains.
+fn needs_plugins(settings: &Settings) -> bool {
+    let mut classes = required_classes(settings).into_iter().map(|(_, class, _)| class);
+    classes.any(|class| !KAFKA_PACKAGES.iter().any(|package| class.starts_with(package)))
+}
