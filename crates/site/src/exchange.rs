@@ -3,10 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use itertools::Itertools;
 use kraft_bridge_files::private::write_transient;
 use kraft_bridge_node::task::{NodeTask, Notes, Request, Response};
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::text::Escaped;
 use kraft_bridge_terminal::error_message;
 
 use crate::{Site, files};
@@ -74,7 +76,7 @@ pub fn exchange_in<'a, T: NodeTask>(
             Err(error) => (Err(error_message(&error)), Notes::default()),
         };
         let Exchange { node, id, .. } = exchange;
-        files::append(&files::node_log(plan, node), &notes.log)?;
+        files::append(&files::node_log(plan, node), &escape_lines(&notes.log))?;
         let invalid = |error| format!("the output of the task is invalid: {error}");
         let result = result.and_then(|output| serde_json::from_str(output.get()).map_err(invalid));
         responses.push((node, Response { id, result, notes }));
@@ -82,6 +84,11 @@ pub fn exchange_in<'a, T: NodeTask>(
     // The requests contain copies of the capture.
     files::recreate(directory)?;
     Ok(responses)
+}
+
+/// Escapes the control characters in a node's text, except for its line breaks.
+fn escape_lines(text: &str) -> String {
+    text.split('\n').map(Escaped).join("\n")
 }
 
 impl Exchange<'_> {
@@ -118,5 +125,10 @@ mod tests {
             std::fs::write(&exchange.response, format!("Welcome\n{response}\n")).unwrap();
             assert_eq!(exchange.read_response().is_ok(), is_accepted);
         }
+    }
+
+    #[test]
+    fn log_of_a_task_keeps_only_its_line_breaks() {
+        assert_eq!(escape_lines("a\u{1b}[1m\rb\nc\n"), "a\\u{1b}[1m\\rb\nc\n");
     }
 }
