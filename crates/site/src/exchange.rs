@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::private::write_transient;
 use kraft_bridge_node::task::{NodeTask, Notes, Request, Response};
@@ -12,6 +12,9 @@ use kraft_bridge_protocol::text::Escaped;
 use kraft_bridge_terminal::error_message;
 
 use crate::{Site, files};
+
+/// The largest response. An export or a listing of 4 million partitions has a few hundred bytes for each.
+const RESPONSE_BYTES_MAX: u64 = 2 << 30;
 
 /// A value from each of several nodes.
 pub type Outputs<'a, T> = Vec<(&'a Node, T)>;
@@ -94,7 +97,11 @@ fn escape_lines(text: &str) -> String {
 impl Exchange<'_> {
     /// Reads the response. It is the last line of the file, because a login script may print others.
     pub(crate) fn read_response(&self) -> anyhow::Result<Response> {
-        let bytes = files::read(&self.response)?;
+        ensure!(
+            files::size(&self.response)? <= RESPONSE_BYTES_MAX,
+            "the response exceeds the limit of {RESPONSE_BYTES_MAX} bytes; check what the executor prints on this host"
+        );
+        let bytes = files::read_range(&self.response, 0..RESPONSE_BYTES_MAX)?;
         let line = bytes.trim_ascii_end().rsplit(|byte| *byte == b'\n').next();
         let response = serde_json::from_slice::<Response>(line.unwrap_or_default());
         response.ok().filter(|it| it.id == self.id).context(
@@ -110,16 +117,36 @@ mod tests {
 
     use super::*;
 
+    fn node() -> Node {
+        serde_json::from_value(json!({"id": 1, "host": "host", "form": "properties"})).unwrap()
+    }
+
+    fn exchange<'a>(node: &'a Node, directory: &Path) -> Exchange<'a> {
+        Exchange {
+            task: Task::Undo,
+            node,
+            id: "new".to_owned(),
+            request: directory.join("request"),
+            response: directory.join("response"),
+        }
+    }
+
+    #[test]
+    fn oversized_response_is_not_read() {
+        let (directory, node) = (tempfile::tempdir().unwrap(), node());
+        let exchange = exchange(&node, directory.path());
+        let sparse = std::fs::File::create(&exchange.response).unwrap();
+        sparse.set_len(RESPONSE_BYTES_MAX + 1).unwrap();
+
+        let error = exchange.read_response().err().unwrap();
+
+        assert!(error.to_string().contains("exceeds the limit"), "{error}");
+    }
+
     #[test]
     fn response_must_repeat_the_id_of_the_request() {
-        let directory = tempfile::tempdir().unwrap();
-        let exchange = Exchange {
-            task: Task::Undo,
-            node: &serde_json::from_value(json!({"id": 1, "host": "host", "form": "properties"})).unwrap(),
-            id: "new".to_owned(),
-            request: directory.path().join("request"),
-            response: directory.path().join("response"),
-        };
+        let (directory, node) = (tempfile::tempdir().unwrap(), node());
+        let exchange = exchange(&node, directory.path());
         for (id, is_accepted) in [("new", true), ("old", false)] {
             let response = json!({"id": id, "result": {"Ok": null}, "notes": Notes::default()});
             std::fs::write(&exchange.response, format!("Welcome\n{response}\n")).unwrap();

@@ -1,7 +1,8 @@
 //! The files in `PLAN/state` that hooks and tasks write, and the plan's copies of the brokers' files.
 
-use std::fs::{self, DirBuilder};
-use std::io::Write;
+use std::fs::{self, DirBuilder, File};
+use std::io::{Read, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
@@ -37,6 +38,26 @@ pub fn watch(plan: &Plan) -> PathBuf {
 /// Reads a file.
 pub fn read(path: &Path) -> Result<Vec<u8>, FileError> {
     fs::read(path).map_err(FileError::at(path, "read"))
+}
+
+/// Returns the size of a file in bytes.
+pub(crate) fn size(path: &Path) -> Result<u64, FileError> {
+    let metadata = fs::metadata(path).map_err(FileError::at(path, "read"))?;
+    Ok(metadata.len())
+}
+
+/// Reads the bytes that a file has in `range`.
+pub(crate) fn read_range(path: &Path, range: Range<u64>) -> Result<Vec<u8>, FileError> {
+    let read = |mut file: File| {
+        let mut bytes = Vec::new();
+        file.seek(SeekFrom::Start(range.start))?;
+        file.take(range.end.saturating_sub(range.start))
+            .read_to_end(&mut bytes)?;
+        Ok(bytes)
+    };
+    File::open(path)
+        .and_then(read)
+        .map_err(FileError::at(path, "read"))
 }
 
 /// Reads a file if it exists.

@@ -5,7 +5,7 @@
 //! outlive `apply`. `state/processes` lists the started ones, and the next `apply` waits for them.
 
 use std::collections::BTreeMap;
-use std::io::Write;
+use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output};
@@ -33,6 +33,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const SIGNAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of a failed command's last lines that the error quotes.
 const QUOTED_LINES_MAX: usize = 15;
+/// Number of bytes at the end of a log that those lines are taken from.
+const QUOTED_BYTES_MAX: u64 = 64 << 10;
+/// The largest output that is read from each pipe of a command.
+const PIPE_BYTES_MAX: u64 = 1 << 30;
 
 /// A command to run.
 #[derive(Debug)]
@@ -95,7 +99,7 @@ impl Supervisor {
     pub(crate) fn run(&self, mut job: Job) -> anyhow::Result<()> {
         files::append(&job.log, &format!("--- {} {}\n", rfc3339(wall()), job.title))?;
         let (log, mut list) = (open_for_append(&job.log)?, open_for_append(&self.list)?);
-        let log_start = usize::try_from(log.metadata()?.len())?;
+        let log_start = log.metadata()?.len();
         let stdout = open_for_append(job.output.as_ref().unwrap_or(&job.log))?;
         let child = job.command.stdout(stdout).stderr(log).process_group(0).spawn();
         let child = child.with_context(|| format!("cannot run `{}`", job.title))?;
@@ -111,7 +115,9 @@ impl Supervisor {
             ),
         };
         let (title, log) = (job.title, job.log.display());
-        let quoted = quote_end(files::read(&job.log)?.get(log_start..).unwrap_or_default());
+        let log_end = files::size(&job.log)?;
+        let quoted_start = log_start.max(log_end.saturating_sub(QUOTED_BYTES_MAX));
+        let quoted = quote_end(&files::read_range(&job.log, quoted_start..log_end)?);
         bail!("`{title}` {problem}. Its output is in {log}{quoted}")
     }
 }
@@ -129,9 +135,13 @@ fn start_time(pid: u32) -> Option<String> {
 /// Waits for a command, and reads its pipes. Returns `None` if it was terminated at the timeout.
 ///
 /// SIGTERM goes to its process group, which can include a node that a hook has started. SIGKILL goes only to the command.
+///
+/// # Errors
+///
+/// Fails if the command writes more than 1 GiB to a pipe.
 pub fn wait(child: Child, timeout: Duration) -> io::Result<Option<Output>> {
     let (pid, (sender, receiver)) = (Pid::from_child(&child), mpsc::channel());
-    thread::Builder::new().spawn(move || sender.send(child.wait_with_output()))?;
+    thread::Builder::new().spawn(move || sender.send(collect_output(child, PIPE_BYTES_MAX)))?;
     if let Ok(output) = receiver.recv_timeout(timeout) {
         return output.map(Some);
     }
@@ -143,6 +153,35 @@ pub fn wait(child: Child, timeout: Duration) -> io::Result<Option<Output>> {
         has_exited(kill_process(pid, Signal::KILL))?;
     }
     Ok(None)
+}
+
+/// Like [`Child::wait_with_output`], but fails if a pipe has more than `bytes_max` bytes.
+fn collect_output(mut child: Child, bytes_max: u64) -> io::Result<Output> {
+    drop(child.stdin.take());
+    let stderr = child.stderr.take();
+    let stderr = thread::Builder::new().spawn(move || read_pipe(stderr, bytes_max))?;
+    let stdout = read_pipe(child.stdout.take(), bytes_max);
+    let stderr = stderr.join().expect("reading a pipe does not panic");
+    let status = child.wait()?;
+    Ok(Output {
+        status,
+        stdout: stdout?,
+        stderr: stderr?,
+    })
+}
+
+/// Reads a pipe and closes it, so that a command that exceeds `bytes_max` cannot continue to write.
+fn read_pipe(pipe: Option<impl Read>, bytes_max: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if let Some(pipe) = pipe {
+        let mut limited = pipe.take(bytes_max + 1);
+        limited.read_to_end(&mut bytes)?;
+        if limited.limit() == 0 {
+            let problem = format!("the output of the command exceeds the limit of {bytes_max} bytes");
+            return Err(io::Error::other(problem));
+        }
+    }
+    Ok(bytes)
 }
 
 /// Calls `work` for up to 32 items at a time. It mostly waits for commands, so it does not use `rayon`'s few threads.
@@ -193,6 +232,8 @@ pub(crate) fn quote_end(output: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::process::Stdio;
+
     use super::*;
 
     fn job(directory: &Path, script: &str) -> Job {
@@ -261,5 +302,30 @@ mod tests {
         fs::write(directory.path().join("done"), "").unwrap();
         orphan.join().unwrap().unwrap();
         supervisor.wait_for_orphans().unwrap();
+    }
+
+    #[test]
+    fn error_quotes_only_the_end_of_a_long_line() {
+        let error = run(Duration::from_mins(1), &["printf '%0200000d' 7; exit 1"]).unwrap_err();
+        assert!(error.len() < 70_000 && error.ends_with("07"), "{}", error.len());
+    }
+
+    #[test]
+    fn output_beyond_the_limit_is_an_error() {
+        for (script, is_read) in [
+            ("printf 1234; printf 1234 >&2", true),
+            ("yes", false),
+            ("yes >&2", false),
+        ] {
+            let mut command = Command::new("sh");
+            command
+                .args(["-c", script])
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped());
+
+            let output = collect_output(command.spawn().unwrap(), 4);
+
+            assert_eq!(output.is_ok(), is_read, "{script}");
+        }
     }
 }
