@@ -27,6 +27,8 @@ use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::{Deserialize, Serialize};
 
 const FORMAT_VERSION: u32 = 1;
+/// The largest size of the decompressed records. Those of 4 million partitions have about 500 MB.
+const RECORDS_BYTES_MAX: u64 = 2 << 30;
 pub(super) const SUFFIX: &str = ".metadata.json";
 
 /// The metadata at the end of one controller's log. It contains secrets.
@@ -172,10 +174,9 @@ impl MetadataExport {
     ///
     /// # Errors
     ///
-    /// Fails if they are corrupt.
+    /// Fails if they are corrupt or too large.
     pub(super) fn replay(&self) -> anyhow::Result<Replay> {
-        let mut bytes = Vec::new();
-        GzDecoder::new(STANDARD.decode(&self.records)?.as_slice()).read_to_end(&mut bytes)?;
+        let bytes = decompress(&STANDARD.decode(&self.records)?, RECORDS_BYTES_MAX)?;
         let (mut replay, mut rest) = (Replay::compact(), bytes.as_slice());
         while !rest.is_empty() {
             let record;
@@ -192,6 +193,18 @@ pub(super) fn invalid(path: &Path) -> String {
         "{} is not a valid export; create it again with `kraft-bridge step export-metadata`",
         path.display()
     )
+}
+
+/// Decompresses gzip data that expands to at most `bytes_max` bytes.
+fn decompress(compressed: &[u8], bytes_max: u64) -> anyhow::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let mut limited = GzDecoder::new(compressed).take(bytes_max + 1);
+    limited.read_to_end(&mut bytes)?;
+    ensure!(
+        limited.limit() > 0,
+        "its records exceed the limit of {bytes_max} bytes"
+    );
+    Ok(bytes)
 }
 
 fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
@@ -233,4 +246,19 @@ fn is_torn_write(error: &ReadError, directory: &LogDir) -> bool {
     };
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     parse_segment(&name).is_some() && directory.files().last() == Some(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decompression_stops_at_the_limit() {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        encoder.write_all(&[0; 100]).unwrap();
+        let compressed = encoder.finish().unwrap();
+
+        assert_eq!(decompress(&compressed, 100).unwrap(), [0; 100]);
+        assert!(decompress(&compressed, 99).is_err());
+    }
 }
