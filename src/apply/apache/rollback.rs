@@ -3,6 +3,8 @@
 //! They acknowledge a change before it is in ZooKeeper, and do not write the rest when they stop. The migration driver
 //! therefore runs once on this host, with the most up-to-date of their logs.
 
+use std::path::Path;
+
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{BrokerClient, runtime};
@@ -16,7 +18,7 @@ use kraft_bridge_migration::parity::{self, CompareOptions};
 use kraft_bridge_migration::zk::{ControllerSession, Ensemble, HealthReader, QuorumLeader};
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_network::random_bytes;
-use kraft_bridge_node::revert::CommittedMetadata;
+use kraft_bridge_node::revert::{CommittedMetadata, MetadataExport};
 use kraft_bridge_node::task::ExportLog;
 use kraft_bridge_observe::default_compare_options;
 use kraft_bridge_observe::source::{Source, SourceLocation};
@@ -152,14 +154,20 @@ impl Driver<'_> {
                 .collect(),
             result => vec![result],
         };
+        let mut exports = Vec::new();
         for result in results.into_iter().flatten_ok() {
-            match result {
-                Ok((_, Some(export))) => drop(export.write_into(directory.path())?),
-                Ok((_, None)) => {}
+            let export = result.and_then(|(node, export)| {
+                if let Some(export) = &export {
+                    export.require_origin(node.id, &self.plan.manifest.cluster_id)?;
+                }
+                Ok(export)
+            });
+            match export {
+                Ok(export) => exports.extend(export),
                 Err(error) => self.warn(Some(plain_text(&error))),
             }
         }
-        CommittedMetadata::load(directory.path())
+        committed(directory.path(), &exports, nodes.len())
             .context("cannot read the metadata logs of a majority of the controllers")
     }
 
@@ -191,6 +199,25 @@ impl Driver<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns the most up-to-date of the exports of distinct controllers, and writes them to `directory`.
+///
+/// The quorum of such a migration is static, so the plan has the number of `voters`, whichever an export lists.
+fn committed(
+    directory: &Path,
+    exports: &[MetadataExport],
+    voters: usize,
+) -> anyhow::Result<CommittedMetadata> {
+    ensure!(
+        exports.len() > voters / 2,
+        "the exports are from {} of {voters} voters, so they may lack committed records",
+        exports.len()
+    );
+    for export in exports {
+        export.write_into(directory)?;
+    }
+    CommittedMetadata::load(directory)
 }
 
 /// Returns the log if it is the source of truth, and `None` before the takeover.
@@ -252,5 +279,21 @@ impl Zookeeper {
             node: holder.node,
             epoch: Epoch(holder.kraft_epoch?),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::apply::revert::tests::export;
+
+    #[test]
+    fn voters_of_an_export_do_not_lower_the_majority() {
+        let directory = tempfile::tempdir().unwrap();
+        let exports = [serde_json::from_str(&export(9, "c")).unwrap()];
+
+        let error = committed(directory.path(), &exports, 3).unwrap_err();
+
+        assert!(error.to_string().contains("1 of 3 voters"), "{error}");
     }
 }

@@ -16,11 +16,11 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use kraft_bridge_files::atomic_file::{self, sync_parent};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
-use kraft_bridge_node::revert::{CommittedMetadata, export_file, receipt_file};
+use kraft_bridge_node::revert::{CommittedMetadata, MetadataExport, export_file, receipt_file};
 use kraft_bridge_node::task;
 use kraft_bridge_node::task::revert::{DirectoryChanges, RevertInput, exports};
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
@@ -212,6 +212,7 @@ impl<'a> Driver<'a> {
         match task {
             RevertTask::Export => store_exports(
                 &exports(plan, false),
+                &plan.manifest.cluster_id,
                 self.send(nodes, |it| task::Export(input(it)))?,
             ),
             RevertTask::Check => {
@@ -223,9 +224,9 @@ impl<'a> Driver<'a> {
                 let (mut stamps, mut exports) = (Vec::new(), Vec::new());
                 for (node, (own, export)) in self.send(nodes, |it| task::ExportFinal(input(it)))? {
                     stamps.push((node, own));
-                    exports.extend(export.map(|export| (node, export)));
+                    exports.push((node, export.unwrap_or_default()));
                 }
-                store_exports(directory, exports)?;
+                store_exports(directory, &plan.manifest.cluster_id, exports)?;
                 stamps::store_exported(directory, &stamps)
             }
             RevertTask::CheckFinal => {
@@ -250,8 +251,19 @@ impl<'a> Driver<'a> {
     }
 }
 
-/// Replaces the content of `directory` with the controllers' exports.
-fn store_exports(directory: &Path, exports: Outputs<'_, String>) -> anyhow::Result<()> {
+/// Replaces the content of `directory` with the controllers' exports. Ignores the output of other nodes.
+///
+/// # Errors
+///
+/// Fails unless each controller has returned its own export. None can be left out, so the voters that an export lists
+/// do not decide which logs are compared.
+fn store_exports(directory: &Path, cluster_id: &str, mut exports: Outputs<'_, String>) -> anyhow::Result<()> {
+    exports.retain(|(node, _)| node.controller.is_some());
+    for (node, text) in &exports {
+        let export: MetadataExport = serde_json::from_str(text)
+            .with_context(|| format!("controller {} on {} returned no valid export", node.id, node.host))?;
+        export.require_origin(node.id, cluster_id)?;
+    }
     files::recreate(directory)?;
     sync_parent(directory)?;
     for (node, export) in exports {
@@ -277,5 +289,41 @@ impl fmt::Display for RevertChanges {
             ("files:", &configs),
         ];
         write!(f, "{}\n{}", self.metadata, Terminal::stdout().fields(start))
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use crate::apply::tasks::tests::node;
+
+    /// Returns an export without records that lists its controller as the only voter.
+    pub(in crate::apply) fn export(controller: i32, cluster_id: &str) -> String {
+        let export = serde_json::json!({
+            "version": 1, "clusterId": cluster_id, "controller": controller, "voters": [controller],
+            "endOffset": 0, "endEpoch": 0, "time": 0, "isLive": false, "records": "",
+        });
+        export.to_string()
+    }
+
+    #[test]
+    fn only_a_controllers_own_export_is_stored() {
+        let (root, broker, controller) = (tempfile::tempdir().unwrap(), node(1, true), node(9, false));
+        let directory = root.path().join("exports");
+        let store = |text| {
+            store_exports(
+                &directory,
+                "c",
+                vec![(&broker, export(1, "c")), (&controller, text)],
+            )
+        };
+
+        store(export(9, "c")).unwrap();
+
+        assert!(export_file(&directory, controller.id).exists());
+        assert!(!export_file(&directory, broker.id).exists());
+        for text in [export(8, "c"), export(9, "other"), String::new()] {
+            assert!(store(text).is_err());
+        }
     }
 }

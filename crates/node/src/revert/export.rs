@@ -146,6 +146,22 @@ impl MetadataExport {
         Ok(export)
     }
 
+    /// Fails unless this is the export of `controller` in the cluster with this id.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the export names another controller or another cluster.
+    pub fn require_origin(&self, controller: NodeId, cluster_id: &str) -> anyhow::Result<()> {
+        ensure!(
+            self.controller == controller && self.cluster_id == cluster_id,
+            "controller {controller} of cluster {cluster_id} returned the export of controller {} of cluster {:?}; \
+             check that the task runs on this node's host",
+            self.controller,
+            self.cluster_id
+        );
+        Ok(())
+    }
+
     /// Writes the export into `directory`, replacing an earlier one of this controller. Returns its path.
     ///
     /// # Errors
