@@ -27,8 +27,8 @@ pub(super) struct Findings {
     printed: BTreeSet<Reported>,
     /// The blockers since the last [`Findings::take_problem`].
     blockers: BTreeSet<Finding>,
-    /// The blockers of the current step, for the migration report.
-    pub(super) step_blockers: BTreeSet<Finding>,
+    /// The blockers of the current step.
+    step_blockers: BTreeSet<Reported>,
     /// The remedies for the blockers of this run.
     pub(super) remedies: BTreeSet<Remedy>,
 }
@@ -85,13 +85,27 @@ impl Findings {
 
     fn insert(&mut self, source: String, reported: Reported) {
         self.added.insert(reported.clone());
-        self.remedies.extend(Remedy::for_finding(&reported.0));
+        // A node's finding is no reason to recommend that the operator skips a check.
+        let is_allowed = |remedy: &Remedy| reported.1.is_none() || *remedy == Remedy::Refresh;
+        self.remedies
+            .extend(Remedy::for_finding(&reported.0).filter(is_allowed));
         if reported.0.severity == Severity::Blocker {
-            self.step_blockers.insert(reported.0.clone());
+            self.step_blockers.insert(reported.clone());
             self.blockers.insert(reported.0);
         } else {
             self.by_source.entry(source).or_default().insert(reported);
         }
+    }
+
+    /// Returns the blockers of the current step.
+    pub(super) fn step_blockers(&self) -> Vec<Finding> {
+        merge(self.step_blockers.iter().cloned().collect())
+    }
+
+    /// Returns true if this host, and not only a node, has reported a finding with this code.
+    pub(super) fn has_own(&self, code: Code) -> bool {
+        let mut all = self.by_source.values().flatten().chain(&self.added);
+        all.any(|(finding, node)| finding.code == code && node.is_none())
     }
 
     /// Returns the message for the blockers that were added since the last call; `None` if there are none.
@@ -146,23 +160,36 @@ fn identity(reported: &Reported) -> Reported {
     (finding, node)
 }
 
-/// Returns each finding once. One about a file of the nodes names them, because their hosts use the same paths.
+/// Returns each finding once. One that only nodes have reported names them.
 fn merge(reported: Vec<Reported>) -> Vec<Finding> {
-    let mut nodes = BTreeMap::<Finding, BTreeSet<Option<NodeId>>>::new();
+    let mut is_own = BTreeMap::<Finding, bool>::new();
+    let mut senders = BTreeMap::<Finding, BTreeSet<NodeId>>::new();
     for (finding, node) in reported {
-        nodes.entry(finding).or_default().insert(node);
+        senders.entry(subject(&finding)).or_default().extend(node);
+        *is_own.entry(finding).or_default() |= node.is_none();
     }
-    let locate = |(mut finding, ids): (Finding, BTreeSet<Option<NodeId>>)| {
-        if finding.path.starts_with('/') && !ids.contains(&None) {
+    let attribute = |(mut finding, is_own): (Finding, bool)| {
+        if !is_own {
+            let ids = &senders[&subject(&finding)];
             let noun = if ids.len() == 1 { "node" } else { "nodes" };
-            let prefix = format!("{noun} {}: ", short_list(ids.iter().flatten()));
+            let prefix = format!("{noun} {}: ", short_list(ids));
             if !finding.problem.starts_with(&prefix) {
                 finding.problem.insert_str(0, &prefix);
             }
         }
         finding
     };
-    nodes.into_iter().map(locate).collect()
+    is_own.into_iter().map(attribute).collect()
+}
+
+/// Returns the part of a finding whose senders are named together, so that equal problems remain one group. It includes
+/// the path of a file, because the nodes' hosts use the same paths.
+fn subject(finding: &Finding) -> Finding {
+    let mut subject = finding.clone();
+    if !subject.path.starts_with('/') {
+        subject.path.clear();
+    }
+    subject
 }
 
 #[cfg(test)]
@@ -198,7 +225,10 @@ mod tests {
                 [warning("/data/a-0", "v0"), warning("topic/a", "v1")],
             );
         }
-        assert_eq!(problems(findings.take_new()), ["nodes 1, 2: v0", "v1"]);
+        assert_eq!(
+            problems(findings.take_new()),
+            ["nodes 1, 2: v0", "nodes 1, 2: v1"]
+        );
         assert!(findings.take_new().is_empty());
         assert_eq!(findings.take_all().map(|it| it.len()), [0, 2]);
     }
@@ -236,6 +266,36 @@ mod tests {
             findings.forget(&[Code::OldFormatRetention]);
             findings.add(None, [warning("a", "v0")]);
             assert_eq!(findings.take_new().len(), expected);
+        }
+    }
+
+    #[test]
+    fn finding_of_a_node_names_it_at_any_path() {
+        let mut findings = Findings::default();
+        for id in [1, 2] {
+            findings.add(
+                Some(NodeId(id)),
+                [Code::RevertCompression.at(format!("a-{id}"), "zstd")],
+            );
+        }
+
+        for reported in [findings.step_blockers(), findings.take_new()] {
+            assert_eq!(problems(reported), ["nodes 1, 2: zstd"; 2]);
+        }
+    }
+
+    #[test]
+    fn finding_of_a_node_does_not_count_as_own() {
+        for (node, is_own) in [(Some(NodeId(1)), false), (None, true)] {
+            let mut findings = Findings::default();
+
+            findings.add(
+                node,
+                [Code::SettingsNotChecked, Code::AnonymousVolume].map(|code| code.at("a", "b")),
+            );
+
+            assert_eq!(findings.has_own(Code::AnonymousVolume), is_own);
+            assert_eq!(findings.remedies.contains(&Remedy::AcceptUnknownSettings), is_own);
         }
     }
 }

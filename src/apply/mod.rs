@@ -558,8 +558,8 @@ impl<'a> Driver<'a> {
         if let (Progress::Waiting(reason), Some(failed), false) = (&progress, &self.failed, self.is_dry_run)
             && *reason == failed.problem
         {
-            let blockers = self.console.findings.step_blockers.clone();
-            self.console.print_findings(Vec::from_iter(blockers));
+            let blockers = self.console.findings.step_blockers();
+            self.console.print_findings(blockers);
         }
         if let Progress::Warning(text) = &progress {
             if self.console.warnings.contains(text) {

@@ -104,7 +104,7 @@ impl Recorder {
         let end = RunEnd::new(
             wall(),
             ending,
-            findings.step_blockers.iter().cloned().map(Notice::from).collect(),
+            findings.step_blockers().into_iter().map(Notice::from).collect(),
         );
         self.write(plan, Some(end), &findings.seen())
     }

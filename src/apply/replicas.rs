@@ -122,13 +122,8 @@ impl Driver<'_> {
                 self.update_listing(listing, findings.iter().any(|it| it.code == Code::SegmentLost))?;
             }
         }
-        let is_copied = self.position()?.is_in_hand_over()
-            && self
-                .console
-                .findings
-                .seen()
-                .iter()
-                .any(|it| it.code == Code::AnonymousVolume);
+        let is_copied =
+            self.position()?.is_in_hand_over() && self.console.findings.has_own(Code::AnonymousVolume);
         if is_revert || is_copied {
             // A revert and its undo replace the coordinators' segments, and the copy of a volume replaces all.
             findings.retain(|it| it.code != Code::ReplicaCopied);
