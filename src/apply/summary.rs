@@ -383,11 +383,7 @@ impl fmt::Display for Summary<'_> {
                 can_roll_back,
                 remedies,
             } => {
-                // The problem can include the output of other commands, whose layout must survive.
-                writeln!(f)?;
-                for line in problem.lines() {
-                    f.write_str(&Terminal::PLAIN.paragraph(line))?;
-                }
+                write!(f, "\n{}", indented(problem))?;
                 let failed = Diagnostic::error(format!("stopped at this step: {step}")).lines(
                     "next",
                     remedies
@@ -405,5 +401,25 @@ impl fmt::Display for Summary<'_> {
             },
         );
         write!(f, "\n{}", diagnostic.to_string().trim_end())
+    }
+}
+
+/// Escapes a problem, and indents all but its first line further than a diagnostic's labels. Those lines can be the
+/// output of a node or a command, whose layout must survive.
+fn indented(problem: &str) -> String {
+    let lines = problem.lines().map(|line| Terminal::PLAIN.paragraph(line));
+    itertools::join(lines, "    ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn further_lines_of_a_problem_are_indented() {
+        assert_eq!(
+            indented("node 1: failed\nerror: a\n  next: b"),
+            "node 1: failed\n    error: a\n      next: b\n"
+        );
     }
 }
