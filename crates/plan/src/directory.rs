@@ -32,6 +32,11 @@ use kraft_bridge_protocol::text::shell_quoted;
 use crate::sequencer::Goal;
 use crate::{Host, Manifest, Node, Stage};
 
+/// The file name of the client properties for the inter-broker listener.
+pub(crate) const BROKER_CLIENT: &str = "broker-client.properties";
+/// The file name of the client properties for the controller listener.
+pub(crate) const CONTROLLER_CLIENT: &str = "controller-client.properties";
+
 /// A plan directory and its manifest.
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -213,12 +218,12 @@ impl Plan {
 
     /// Returns the path of the client properties for the brokers' inter-broker listener.
     pub fn broker_client(&self) -> PathBuf {
-        self.path.join("broker-client.properties")
+        self.path.join(BROKER_CLIENT)
     }
 
     /// Returns the path of the client properties for the controller listener.
     pub fn controller_client(&self) -> PathBuf {
-        self.path.join("controller-client.properties")
+        self.path.join(CONTROLLER_CLIENT)
     }
 
     /// Returns the path of the copy of the brokers' JAAS file, which exists only if `plan` was given one.

@@ -12,6 +12,7 @@ pub mod activity;
 mod alerts;
 pub mod check;
 pub mod clients;
+mod confirmed;
 mod controller_keys;
 mod controller_kind;
 mod cost;
@@ -30,6 +31,7 @@ mod running;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
+pub use confirmed::ConfirmedResources;
 pub use controller_kind::{Behavior, ControllerKind};
 pub use cost::{Cost, batch_list};
 pub use directory::{Plan, PlanError, quoted};

@@ -21,7 +21,7 @@ use crate::check::{Mode, entry, is_critical, is_retention};
 use crate::document::Document;
 
 /// Stands for a value that a node does not reveal. Like a config provider reference, it cannot be compared.
-const HIDDEN: &str = "${hidden}";
+pub(crate) const HIDDEN: &str = "${hidden}";
 /// Kafka reports both keys if either is set.
 const IDS: [&str; 2] = [BROKER_ID, NODE_ID];
 

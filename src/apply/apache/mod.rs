@@ -10,15 +10,17 @@ mod rollback;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use kraft_bridge_admin::BrokerClient;
-use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_health::Phase;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::online::control_requests::{broker_probes, probe_error_code};
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_observe::source::Source;
+use kraft_bridge_plan::document::Document;
+use kraft_bridge_plan::generate::Draft;
 use kraft_bridge_plan::sequencer::{Operation, Scope, Sequencer};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
@@ -122,11 +124,30 @@ fn takeover_file(plan: &Plan, extension: &str) -> PathBuf {
     plan.state().join("takeover").with_extension(extension)
 }
 
+/// Fails if `file` has credentials for `listener` that the operator has not confirmed for this host.
+fn require_confirmed(plan: &Plan, file: &Properties, listener: &str) -> anyhow::Result<()> {
+    let (own, prefix) = (
+        Draft::load(plan)?.confirmed_resources(),
+        listener_prefix(listener),
+    );
+    let is_used = |key: &str| {
+        ["ssl.", "sasl.", &prefix]
+            .iter()
+            .any(|start| key.starts_with(start))
+    };
+    let mut settings = file.with_prefix("");
+    if let Some((key, _)) = settings.find(|(key, value)| is_used(key) && !own.allows(key, value)) {
+        bail!("its {key} names a file or a config provider that the brokers' files do not name");
+    }
+    Ok(())
+}
+
 /// Sends a control request without effect to the brokers in migration mode, with a controller's credentials.
 fn probe_brokers(plan: &Plan, controller: &Node) -> anyhow::Result<Vec<Finding>> {
     let file = plan.config(controller, Stage::Migration);
     let (listener, config) =
         KafkaConfig::decode(plan.load_config(controller, Stage::Migration)?)?.broker_client()?;
+    require_confirmed(plan, Document::load(&file)?.values(), &listener)?;
     let (mut client, mut findings) = (BrokerClient::new(&config)?, Vec::new());
     for probe in broker_probes(read_log(plan)?.wanted().replay.image(), &listener, controller.id)? {
         let (broker, AnyRequest::UpdateMetadata(request)) = (probe.broker, probe.request) else {

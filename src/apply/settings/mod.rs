@@ -13,7 +13,7 @@ use kraft_bridge_node::task::ProcessConfig;
 use kraft_bridge_plan::check::{RunningNode, is_retention};
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
-use kraft_bridge_plan::{Replaced, RunningConfig};
+use kraft_bridge_plan::{ConfirmedResources, Replaced, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 
 pub(crate) use self::processes::process_settings;
@@ -190,7 +190,12 @@ impl Driver<'_> {
     fn keep_for_undo(&mut self, reading: &Reading) -> anyhow::Result<()> {
         let mut document = self.document(reading.launch)?;
         let path = document.values().path().to_owned();
-        let changes = reading.config.update(&mut document, reading.launch.node);
+        let own = ConfirmedResources::new(&self.plan.view, [document.values()]);
+        self.console
+            .note(&own.findings(reading.launch.node, &reading.config, document.values()));
+        let changes = own
+            .filter(&reading.config)
+            .update(&mut document, reading.launch.node);
         if !changes.is_empty() && reading.config.properties().non_empty(PROCESS_ROLES).is_some() {
             atomic_file::replace_with_mode(&path, &document.to_bytes(), FILE_MODE)?;
             let impact = "this file now has the running value, for `revert --undo`";

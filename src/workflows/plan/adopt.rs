@@ -24,7 +24,7 @@ use kraft_bridge_plan::generate::{
     take_trust,
 };
 use kraft_bridge_plan::sequencer::ApacheProcess;
-use kraft_bridge_plan::{ControllerKind, Method, RunningConfig};
+use kraft_bridge_plan::{ConfirmedResources, ControllerKind, Method, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_tunnel::Route;
@@ -49,10 +49,13 @@ pub(super) fn detect(request: &PlanRequest, files: &[BrokerFile]) -> Option<Prop
         open,
         ClientConfig::load_or_default(None, &request.view),
     ));
-    running
-        .values()
-        .find(|it| it.uses_controllers())
-        .map(RunningConfig::properties)
+    let settings = running.values().find(|it| it.uses_controllers())?.properties();
+    // This host connects with the settings of the controller's listener.
+    let own = ConfirmedResources::new(&request.view, files.iter().map(BrokerFile::values));
+    let allowed = settings
+        .with_prefix("")
+        .filter(|(key, value)| own.allows(key, value));
+    Some(Properties::default().with_overrides(allowed))
 }
 
 /// The state of a migration that has begun.
@@ -108,7 +111,7 @@ pub(super) fn read<'a>(
     let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));
     let mut running = known(running_configs(addresses, client(&for_controllers, view)));
     adoption.complete(&mut running);
-    let zookeeper = adoption.zookeeper(&Vec::from_iter(running.values()), connect)?;
+    let zookeeper = adoption.zookeeper(&Vec::from_iter(running.values()), connect, view)?;
     let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas, view)?;
     Ok(Begun {
         adoption,
@@ -210,11 +213,17 @@ pub(super) fn adopt(request: &PlanRequest, begun: Begun<'_>) -> anyhow::Result<(
 
     let changes = Changes {
         running,
+        controller_files: adoption.controller_files(),
         ..Changes::default()
     };
     let draft =
         Draft::new(&generated, request.zookeeper_jaas.as_deref(), view).refresh(&cluster, &changes)?;
     generated.configs = draft.configs();
+    let unconfirmed = draft
+        .findings
+        .iter()
+        .filter(|finding| finding.code == Code::SettingNotConfirmed);
+    generated.findings.extend(unconfirmed.cloned());
     Ok((generated, draft, quorum.phase))
 }
 

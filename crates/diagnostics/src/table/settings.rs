@@ -107,6 +107,14 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a node runs with other values than its file has",
         impact: "the plan's files now have the running values",
         fix: "remove any --override from the command that starts the node with those files";
+    SettingNotConfirmed = "setting-not-confirmed", Warning,
+        summary: "a setting from the cluster names a file or a config provider that your files do not name",
+        impact: "it would be read on this host, so the plan does not have the running value",
+        fix: "to keep the value, add it to the broker's file, and run `kraft-bridge plan --refresh PLAN \
+            --broker-config FILE`. For a controller, set it in its files in the plan",
+        note: "this applies to plans from --broker-config, and to config providers, their references, key stores, \
+            keytabs, ticket caches and OAuth `file:` URLs. The nodes' files get the stores and credentials of their \
+            listeners in any case, but the plan's client properties do not";
     FileNotInEffect = "file-not-in-effect", Warning,
         summary: "a file has another value than the running node",
         impact: "a restart with this file would undo the running value",

@@ -20,10 +20,10 @@ use super::quorum::{Listener, Quorum, USER_PREFIX};
 use super::releases::{MIGRATION_MIN, Releases, configured_protocol, lowest_protocol};
 use super::translate::ZOOKEEPER_ONLY;
 use super::{BrokerFile, GenerateError, Generated, Generator, Options, clients, invalid, original};
-use crate::RunningConfig;
 use crate::check::Mode;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
+use crate::{ConfirmedResources, RunningConfig};
 
 /// The brokers' current files, and the quorum that they belong to.
 #[derive(Debug)]
@@ -106,6 +106,12 @@ impl<'a> Adoption<'a> {
         Ok(clients::for_controllers(&broker, &broker.written, &self.listener))
     }
 
+    /// Returns the settings in the files of dedicated controllers.
+    pub fn controller_files(&self) -> Vec<Properties> {
+        let files = self.controller_files.iter();
+        files.map(|file| file.values().clone()).collect()
+    }
+
     /// Takes the settings that the controllers have not reported from their files.
     pub fn complete(&self, running: &mut BTreeMap<NodeId, RunningConfig>) {
         for file in &self.controller_files {
@@ -142,12 +148,19 @@ impl<'a> Adoption<'a> {
         &self,
         controllers: &[&RunningConfig],
         connect: Option<&str>,
+        view: &View,
     ) -> Result<Document, GenerateError> {
+        let given = self.files.iter().chain(&self.controller_files);
+        let own = ConfirmedResources::new(view, given.map(|file| file.values()));
+        let controllers = controllers
+            .iter()
+            .map(|running| own.filter(running))
+            .collect_vec();
         let files = self
             .files
             .iter()
             .map(|file| RunningConfig::from_file(file.values()));
-        let mut all = files.chain(controllers.iter().copied().cloned());
+        let mut all = files.chain(controllers.iter().cloned());
         let mut source = all
             .find(|it| it.properties().get(ZOOKEEPER_CONNECT).is_some())
             .unwrap_or_default();
@@ -168,7 +181,8 @@ impl<'a> Adoption<'a> {
         let hidden = source.hidden_keys().filter(|key| is_needed(key)).join(", ");
         if !hidden.is_empty() {
             return Err(invalid(format!(
-                "a rollback needs {hidden}, which the controllers do not reveal; add a controller's file to --broker-config"
+                "a rollback needs {hidden}, which the controllers do not reveal or your files do not confirm; \
+                 add a controller's file to --broker-config"
             )));
         }
         let mut document = Document::properties();

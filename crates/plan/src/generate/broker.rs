@@ -20,7 +20,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use super::{GenerateError, translate};
 use crate::check::{Mode, is_critical, warning_if};
 use crate::document::Document;
-use crate::{Host, RunningConfig};
+use crate::{ConfirmedResources, Host, RunningConfig};
 
 /// The configuration file of a broker.
 #[derive(Clone, Debug)]
@@ -151,7 +151,9 @@ impl BrokerFile {
         let mut findings = Vec::new();
         let unknown = match running {
             Ok(running) => {
-                findings = running.update(&mut document, id);
+                let own = ConfirmedResources::new(self.resolved.view(), [self.given.values()]);
+                findings = own.findings(id, &running, document.values());
+                findings.extend(own.filter(&running).update(&mut document, id));
                 let missing = running
                     .hidden_keys()
                     .filter(|key| self.resolved.get(key).is_none());

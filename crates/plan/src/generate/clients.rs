@@ -10,13 +10,14 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::legacy::jaas_file_credentials;
 use kraft_bridge_config::providers::has_reference;
 use kraft_bridge_config::{ClientConfig, Properties, legacy_control_listener, listener_prefix};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::properties::list_elements;
 
 use super::broker::Broker;
 use super::quorum::Listener;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
-use crate::lists;
+use crate::{ConfirmedResources, lists};
 
 const KEY_STORE_KEYS: [&str; 2] = ["ssl.key.password", "ssl.keystore."];
 /// The `sasl.*` keys that only a listener uses. One that ends in a dot is a prefix.
@@ -33,6 +34,14 @@ const MECHANISM_KEYS: [&str; 3] = [
     SASL_JAAS_CONFIG,
     "sasl.login.callback.handler.class",
     "sasl.login.class",
+];
+
+/// The groups of client settings that only work together. One that ends in a dot is a prefix.
+const GROUPS: [&[&str]; 4] = [
+    &KEY_STORE_KEYS,
+    &["ssl.truststore."],
+    &["sasl."],
+    &[CONFIG_PROVIDERS, "config.providers."],
 ];
 
 type Settings = BTreeMap<String, String>;
@@ -59,7 +68,7 @@ pub(super) fn for_brokers(broker: &Broker, file: &Properties) -> Document {
         settings.insert(SASL_MECHANISM.to_owned(), broker.mechanism().to_owned());
         settings.extend(sasl_settings(broker, file, listener));
     }
-    client(broker, protocol, &settings)
+    client(file, protocol, &settings)
 }
 
 /// Returns client properties for the controller listener. `file` has the broker's settings.
@@ -92,7 +101,7 @@ pub(super) fn for_controllers(broker: &Broker, file: &Properties, listener: &Lis
             settings.insert(SASL_JAAS_CONFIG.to_owned(), listener.login_module(""));
         }
     }
-    client(broker, listener.protocol, &settings)
+    client(file, listener.protocol, &settings)
 }
 
 /// Gives the controllers' client the TLS settings of `given`, the operator's client for the brokers, if it has any.
@@ -122,13 +131,60 @@ pub fn take_trust(client: &mut Document, given: &Properties) {
     copy_providers(client, given);
 }
 
-fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
+/// Replaces the settings of `client` that the operator has not confirmed with those of `fallback`, and reports them
+/// for the file with this `name`.
+pub(super) fn keep_confirmed(
+    client: &mut Document,
+    name: &str,
+    fallback: &Document,
+    own: &ConfirmedResources,
+) -> Vec<Finding> {
+    let (wanted, fallback) = (client.values().clone(), fallback.values());
+    let own = own.clone().with_settings(fallback.with_prefix(""));
+    let rejected = wanted
+        .with_prefix("")
+        .filter(|(key, value)| !own.allows(key, value));
+    let rejected = rejected.map(|(key, _)| key).collect_vec();
+    if rejected.is_empty() {
+        return Vec::new();
+    }
+    let groups = GROUPS
+        .iter()
+        .filter(|group| rejected.iter().any(|key| is_listed(group, key)));
+    let replaced = groups
+        .flat_map(|group| group.iter())
+        .chain(&rejected)
+        .copied()
+        .collect_vec();
+    for key in wanted
+        .keys()
+        .chain(fallback.keys())
+        .filter(|key| is_listed(&replaced, key))
+    {
+        client.assign(key, fallback.get(key));
+    }
+    copy_providers(client, fallback);
+    let finding = |key: &str| {
+        let problem = format!("the cluster has a value for {key} that your files do not have");
+        Code::SettingNotConfirmed.at_key(name, key, problem).with_advice(
+            "the nodes' files have it, but this host connects without it",
+            "none if this host can connect. Otherwise, set the value in this file of the plan",
+        )
+    };
+    // A provider without a reference has no effect.
+    let used = rejected
+        .into_iter()
+        .filter(|key| !key.starts_with(CONFIG_PROVIDERS));
+    used.map(finding).collect()
+}
+
+fn client(file: &Properties, protocol: &str, settings: &Settings) -> Document {
     let mut document = Document::properties();
     document.set(SECURITY_PROTOCOL, protocol);
     for (key, value) in settings {
         document.set(key, value);
     }
-    copy_providers(&mut document, &broker.written);
+    copy_providers(&mut document, file);
     lists::remove_empty(&mut document);
     document
 }

@@ -55,8 +55,9 @@ use self::releases::Releases;
 pub use self::releases::{MIGRATION_MIN, ReportedVersions};
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
+use crate::directory::{BROKER_CLIENT, CONTROLLER_CLIENT};
 use crate::document::Document;
-use crate::{ControllerKind, Cost, Manifest, Method, Node, RunningConfig, Stage, lists};
+use crate::{ConfirmedResources, ControllerKind, Cost, Manifest, Method, Node, RunningConfig, Stage, lists};
 
 /// The default of [`Options::controller_log_dir`].
 pub const DEFAULT_CONTROLLER_LOG_DIR: &str = "/var/lib/kafka-controller";
@@ -206,7 +207,27 @@ impl<'a> Generator<'a> {
 
     /// Returns [`Generated::broker_client`] without the defaults of the brokers' release, which it is for detecting.
     pub fn broker_client(&self) -> Document {
-        clients::for_brokers(&self.brokers[0], &self.brokers[0].written)
+        let first = &self.brokers[0];
+        let (client, _) = self.client(BROKER_CLIENT, &first.written, |file| {
+            clients::for_brokers(first, file)
+        });
+        client
+    }
+
+    /// Returns the client properties that `derive` returns for `file`, which has the first broker's settings. Those
+    /// that the operator has not confirmed are reported, and taken from the broker's given file.
+    fn client(
+        &self,
+        name: &str,
+        file: &Properties,
+        derive: impl Fn(&Properties) -> Document,
+    ) -> (Document, Vec<Finding>) {
+        let first = &self.brokers[0].file;
+        let given = self.brokers.iter().map(|broker| broker.file.given.values());
+        let own = ConfirmedResources::new(first.resolved.view(), given);
+        let mut client = derive(file);
+        let findings = clients::keep_confirmed(&mut client, name, &derive(first.given.values()), &own);
+        (client, findings)
     }
 
     /// Generates all files. `random` must come from a secure source; it determines the controller listener's
@@ -272,10 +293,18 @@ impl<'a> Generator<'a> {
         }
         let first = &self.brokers[0];
         let file = context.with_old_defaults(first);
+        let (broker_client, for_brokers) =
+            self.client(BROKER_CLIENT, &file, |file| clients::for_brokers(first, file));
+        let (controller_client, for_controllers) = self.client(CONTROLLER_CLIENT, &file, |file| {
+            clients::for_controllers(first, file, &context.quorum.listener)
+        });
+        let mut findings = findings::all(self, &context, &configs);
+        findings.extend(for_brokers.into_iter().filter(|_| !options.has_command_config));
+        findings.extend(for_controllers);
         Ok(Generated {
-            findings: findings::all(self, &context, &configs),
-            broker_client: clients::for_brokers(first, &file),
-            controller_client: clients::for_controllers(first, &file, &context.quorum.listener),
+            findings,
+            broker_client,
+            controller_client,
             given: self
                 .brokers
                 .iter()

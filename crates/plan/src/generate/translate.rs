@@ -25,6 +25,7 @@ use super::releases::BrokerRelease;
 use crate::check::definitions::{JMX_REPORTER, LAST_SOURCE, is_listed};
 use crate::check::retains_more;
 use crate::check::threads::THREADS;
+use crate::confirmed::may_be_reference;
 use crate::document::Document;
 use crate::running::is_opaque;
 
@@ -281,7 +282,9 @@ pub(super) fn static_dynamic_configs(
     }
     configs.retain(|key, value| {
         let is_listener_setting = key.starts_with("listener.name.") && !key.contains(".max.connection");
-        let is_needed = is_listed(&NEEDED_AT_STARTUP, key)
+        // This host connects to the listeners' addresses, so only the operator's file may have a reference in them.
+        let is_resolved_here = file.view().is_local() && may_be_reference(value);
+        let is_needed = is_listed(&NEEDED_AT_STARTUP, key) && !is_resolved_here
             || is_listed(&THREADS, key)
             || key.starts_with(CONFIG_PROVIDERS);
         // Any later start can drop all dynamic configs (KAFKA-20890), and must not delete messages then.

@@ -8,6 +8,7 @@
 //! Only the difference is written, so manual edits and the output of earlier builds remain.
 
 mod absorb;
+mod confirm;
 mod files;
 mod merge;
 mod nodes;
@@ -16,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use itertools::Itertools;
-use kraft_bridge_config::View;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -65,10 +66,12 @@ struct NodeFiles {
 }
 
 /// The inputs of a refresh, besides the cluster's metadata.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Changes {
     /// Files of any stage, for new or existing brokers.
     pub files: Vec<BrokerFile>,
+    /// The controllers' files that the operator has passed. They confirm values in `running`.
+    pub controller_files: Vec<Properties>,
     /// The settings of the running nodes. A registered broker that the plan lacks is added.
     pub running: BTreeMap<NodeId, RunningConfig>,
     /// The brokers that are permanently gone.
@@ -88,8 +91,20 @@ impl Draft {
     ///
     /// [`GenerateError`] if a file is invalid or cannot express a setting, or the nodes contradict each other.
     pub fn refresh(&self, cluster: &LegacyCluster, changes: &Changes) -> Result<Draft, GenerateError> {
+        let given = changes.files.iter().map(|file| file.given.values());
+        let given = given.chain(&changes.controller_files);
+        let own = self
+            .confirmed_resources()
+            .with_settings(given.flat_map(|file| file.with_prefix("")));
+        let mut confirmed = changes.clone();
+        for running in confirmed.running.values_mut() {
+            *running = own.filter(running);
+        }
         // A new node gets its files in the first pass, and its remaining settings in the second.
-        self.pass(cluster, changes)?.pass(cluster, changes)
+        let mut next = self.pass(cluster, &confirmed)?.pass(cluster, &confirmed)?;
+        next.report_unconfirmed(self, &changes.running, &own)?;
+        next.keep_confirmed_clients(self, &own);
+        Ok(next)
     }
 
     fn pass(&self, cluster: &LegacyCluster, changes: &Changes) -> Result<Draft, GenerateError> {

@@ -248,3 +248,53 @@ fn address_keys_that_the_broker_ignores_change_nothing() {
         generated.assert(1, Final, &["advertised.listeners=INTERNAL://b1:9092"]);
     }
 }
+
+#[test]
+fn dynamic_credentials_reach_the_nodes_but_not_the_clients() {
+    let (store, password) = (
+        "listener.name.internal.ssl.keystore.location",
+        "listener.name.internal.ssl.truststore.password",
+    );
+    let generated = Setup::new(&[&format!(
+        "{SECURED}listener.name.internal.ssl.client.auth=required\n"
+    )])
+    .dynamic(Some(1), store, "/new.jks")
+    .dynamic(Some(1), password, "${env:MADE_UP}")
+    .dynamic(Some(1), "config.providers", "env")
+    .dynamic(Some(1), "advertised.listeners", "INTERNAL://${env:MADE_UP}:9092")
+    .generate();
+
+    generated.assert(
+        1,
+        Final,
+        &[
+            &format!("{store}=/new.jks"),
+            "config.providers=env",
+            "advertised.listeners",
+        ],
+    );
+    assert_eq!(
+        generated.broker_client.values().get("ssl.keystore.location"),
+        Some("/b1.jks")
+    );
+    for client in [&generated.broker_client, &generated.controller_client] {
+        let keys = ["ssl.truststore.password", "config.providers"];
+        assert_eq!(keys.map(|key| client.values().get(key)), [None, None]);
+    }
+    assert_eq!(generated.problems(Code::SettingNotConfirmed).len(), 3);
+}
+
+#[test]
+fn running_reference_is_reported_and_not_taken() {
+    let file = |text: &str| Document::parse(Path::new("/given"), text.as_bytes()).unwrap();
+    let running = file(&format!(
+        "{PLAIN}password.encoder.secret=${{env:MADE_UP}}\nnum.io.threads=3\n"
+    ));
+
+    let taken = BrokerFile::new(file(PLAIN), None, &View::LOCAL)
+        .with_running(NodeId(1), Ok(RunningConfig::from_file(running.values())));
+
+    let keys = ["password.encoder.secret", "num.io.threads"];
+    assert_eq!(keys.map(|key| taken.values().get(key)), [None, Some("3")]);
+    assert_eq!(taken.findings[0].code, Code::SettingNotConfirmed);
+}

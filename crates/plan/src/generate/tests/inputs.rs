@@ -5,7 +5,7 @@ use kraft_bridge_protocol::BrokerEpoch;
 
 use super::*;
 
-fn register(setup: &mut Setup, id: i32, host: &str) {
+pub(super) fn register(setup: &mut Setup, id: i32, host: &str) {
     let endpoint = legacy::Endpoint {
         host: host.to_owned(),
         port: 9092,

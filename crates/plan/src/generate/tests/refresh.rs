@@ -228,7 +228,7 @@ fn adoption_of_mixed_files_restores_the_lost_plan() {
     ];
     let adoption = Adoption::new(&files, files[0].values().clone());
     let origin = Origin {
-        zookeeper: adoption.zookeeper(&[], None).unwrap(),
+        zookeeper: adoption.zookeeper(&[], None, &View::LOCAL).unwrap(),
         release: KafkaVersion(3, 9, 0),
         is_exact: true,
         protocol: Release::V3_9.into(),
@@ -251,12 +251,16 @@ fn adoption_of_mixed_files_restores_the_lost_plan() {
 fn adoption_of_kraft_files_needs_complete_zookeeper_settings() {
     let files = [file(&setup().generate().text(1, Stage::Final))];
     let adoption = Adoption::new(&files, files[0].values().clone());
-    let error =
-        |controllers: &[&RunningConfig]| adoption.zookeeper(controllers, None).unwrap_err().to_string();
+    let error = |controllers: &[&RunningConfig]| {
+        adoption
+            .zookeeper(controllers, None, &View::LOCAL)
+            .unwrap_err()
+            .to_string()
+    };
     assert!(error(&[]).contains("--from zk://"));
     let hiding = crate::running::tests::described("zookeeper.connect=z\npassword.encoder.secret=?");
     assert!(error(&[&hiding]).contains("needs password.encoder.secret"));
-    assert!(adoption.zookeeper(&[], Some("z:1")).is_ok());
+    assert!(adoption.zookeeper(&[], Some("z:1"), &View::LOCAL).is_ok());
 }
 
 #[test]
@@ -337,4 +341,62 @@ fn moved_controller_that_binds_its_host_binds_the_new_one() {
 
     let values = ["listeners", "advertised.listeners"].map(|key| value(&draft, 3000, Stage::Final, key));
     assert_eq!(values, ["CONTROLLER://c2:9093", ""]);
+}
+
+#[test]
+fn refresh_takes_a_reference_only_from_a_given_file() {
+    let (setup, key) = (setup(), "password.encoder.secret");
+    let generated = setup.generate();
+    let text = generated
+        .text(1, Stage::Original)
+        .replace("=encoder", "=${env:MADE_UP}");
+    let both = Changes {
+        files: vec![file(&text)],
+        ..running(1, &text)
+    };
+    for (changes, expected, findings) in [(running(1, &text), "encoder", 1), (both, "${env:MADE_UP}", 0)] {
+        let draft = setup.refresh(&generated, &changes);
+
+        assert_eq!(value(&draft, 1, Stage::Original, key), expected);
+        assert_eq!(draft.findings.len(), findings);
+    }
+}
+
+#[test]
+fn refresh_gives_the_client_only_a_given_key_store() {
+    let old = format!("{SECURED}listener.name.internal.ssl.client.auth=required\n");
+    let (setup, new) = (Setup::new(&[&old]), old.replace("/b1.jks", "/new.jks"));
+    let generated = setup.generate();
+    for (changes, expected) in [(running(1, &new), "/b1.jks"), (given(&new), "/new.jks")] {
+        let draft = setup.refresh(&generated, &changes);
+
+        let key = "listener.name.internal.ssl.keystore.location";
+        assert_eq!(value(&draft, 1, Stage::Final, key), "/new.jks");
+        assert_eq!(
+            draft.broker_client.values().get("ssl.keystore.location"),
+            Some(expected)
+        );
+    }
+}
+
+#[test]
+fn new_broker_with_its_own_reference_needs_its_file() {
+    let mut setup = setup();
+    let draft = Draft::new(&setup.generate(), None, &View::LOCAL);
+    inputs::register(&mut setup, 3, "b3");
+    let text = renumbered(SECURED, 3);
+    let with_reference = text.replace("=encoder", "=${env:MADE_UP}");
+
+    let error = draft
+        .refresh(&setup.cluster, &running(3, &with_reference))
+        .unwrap_err();
+
+    assert!(error.to_string().contains("pass its file"), "{error}");
+    assert_eq!(
+        draft
+            .refresh(&setup.cluster, &running(3, &text))
+            .unwrap()
+            .findings,
+        []
+    );
 }
