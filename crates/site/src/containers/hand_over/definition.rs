@@ -18,7 +18,7 @@ use crate::containers::variables::{CARRIED, JMX, LOG_DIR, LOG_DIR_DEFAULT, LOGGI
 use crate::containers::{User, Workload, references};
 
 /// The variables that both entrypoints read, and that leave no trace in the settings.
-const LOG_LEVELS: [&str; 3] = [
+pub(super) const LOG_LEVELS: [&str; 3] = [
     "KAFKA_LOG4J_ROOT_LOGLEVEL",
     "KAFKA_LOG4J_LOGGERS",
     "KAFKA_TOOLS_LOG4J_LOGLEVEL",

@@ -1,21 +1,38 @@
-//! The diff of two YAML files, without the values that may be credentials.
+//! The diff of two YAML files, with only the values that are known to hold no secret, and without comments.
 
 use diffy::DiffOptions;
+use itertools::Itertools;
 
-use super::is_secret;
+use super::shown::is_shown_variable;
 
-/// The keys of Kubernetes and Compose whose values only refer to a secret.
-const REFERENCES: [&str; 9] = [
-    "secretKeyRef",
-    "configMapKeyRef",
-    "secretName",
-    "secret",
-    "secrets",
-    "key",
-    "topologyKey",
-    "imagePullSecrets",
-    "automountServiceAccountToken",
+/// The keys of Compose and Kubernetes whose values, or whose lists' items, are shown.
+#[rustfmt::skip]
+const PUBLIC_KEYS: &[&str] = &[
+    "allowPrivilegeEscalation", "apiVersion", "automountServiceAccountToken", "claimName", "condition", "containerPort",
+    "container_name", "cpu", "defaultMode", "depends_on", "enableServiceLinks", "env_file", "expose", "external",
+    "failureThreshold", "fieldPath", "fsGroup", "fsGroupChangePolicy", "group_add", "hostname", "image", "imagePullPolicy",
+    "initialDelaySeconds", "interval", "links", "memory", "mountPath", "name", "networks", "path", "periodSeconds", "port",
+    "ports", "priorityClassName", "profiles", "protocol", "readOnly", "readOnlyRootFilesystem", "read_only", "restart",
+    "restartPolicy", "retries", "runAsGroup", "runAsNonRoot", "runAsUser", "secretName", "serviceAccount",
+    "serviceAccountName", "source", "start_period", "stop_grace_period", "subPath", "subPathExpr", "supplementalGroups",
+    "target", "terminationGracePeriodSeconds", "timeout", "timeoutSeconds", "tmpfs", "topologyKey", "type", "user",
+    "volumes", "weight",
 ];
+/// The keys below which `key` selects an entry of a Secret or a ConfigMap.
+const REFERENCES: [&str; 3] = ["secretKeyRef", "configMapKeyRef", "items"];
+const QUOTES: [char; 2] = ['"', '\''];
+const REDACTED: &str = "[redacted]";
+
+/// The meaning of the lines that are indented below another.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope<'a> {
+    /// The entries or items of this key.
+    Key(&'a str),
+    /// The words of a command, or the lines of a script.
+    Command,
+    /// The rest of a value.
+    Value,
+}
 
 /// Returns a unified diff; it is empty if nothing but secrets differ.
 pub(in crate::containers) fn diff(name: &str, old: &str, new: &str) -> String {
@@ -32,39 +49,126 @@ pub(in crate::containers) fn diff(name: &str, old: &str, new: &str) -> String {
 }
 
 fn redacted(text: &str) -> String {
-    let (mut result, mut variable, mut hidden_below) = (String::new(), "", None);
+    // Each scope has the column of the line that opened it.
+    let mut scopes = Vec::<(usize, Scope<'_>)>::new();
+    let mut lines = Vec::new();
+    let mut variable = "";
     for line in text.lines() {
-        let depth = line.len() - line.trim_start().len();
-        if hidden_below.is_some_and(|parent| depth > parent || line.trim().is_empty()) {
+        let content = line.trim_start();
+        if content.is_empty() || content.starts_with('#') {
             continue;
         }
-        let entry = line.trim_start_matches([' ', '-', '#', '"', '\'']);
-        let (name, rest) = entry.split_once([':', '=']).unwrap_or_default();
-        let value = rest.trim().trim_matches(['"', '\'']);
-        // A line of a script or of a JAAS file.
-        if (name.is_empty() || name.contains(' ')) && !entry.starts_with(['/', '.']) && is_secret(entry, "?")
-        {
-            result += &format!("{:depth$}[redacted]\n", "");
-            continue;
+        let indent = line.len() - content.len();
+        let item = content.strip_prefix("- ").map(str::trim_start);
+        let entry = item.unwrap_or(content);
+        let start = &line[..line.len() - entry.len()];
+        let entry = entry.split(" #").next().unwrap_or_default().trim_end();
+        // A list may have the indentation of its key.
+        let column = indent + usize::from(item.is_some());
+        scopes.retain(|(opened, _)| *opened < column);
+        if item.is_some() {
+            variable = "";
         }
-        // The value can also be on the following lines, or be a mapping on this one.
-        let is_hidden = match name.trim_end_matches(['"', '\'']) {
-            "name" => {
-                variable = value;
-                false
+        match (
+            scopes.last().map_or(Scope::Key(""), |(_, scope)| *scope),
+            key_and_value(entry),
+        ) {
+            (Scope::Value, _) => lines.push(format!("{:indent$}{REDACTED}", "")),
+            (Scope::Command, _) => lines.push(format!("{start}{}", command_line(entry))),
+            (Scope::Key(parent), Some((key, value))) => {
+                if key == "name" {
+                    variable = value.trim_matches(QUOTES);
+                }
+                let is_shown = is_shown_entry(parent, key, value, variable);
+                let value_shown = if is_shown { value } else { REDACTED };
+                lines.push(format!("{start}{key}: {value_shown}").trim_end().to_owned());
+                scopes.push((start.len(), scope_below(parent, key, value)));
             }
-            "value" => is_secret(variable, value),
-            name if REFERENCES.contains(&name) || name.starts_with(['.', '/']) => false,
-            name if name.starts_with("user_") => true,
-            name if value.is_empty() => name.contains('_') && is_secret(name, "?"),
-            name => is_secret(name, value) || (value.starts_with(['{', '[']) && is_secret(value, "?")),
-        };
-        hidden_below = is_hidden.then_some(depth);
-        result += &if is_hidden {
-            format!("{} [redacted]\n", &line[..line.len() - rest.len()])
-        } else {
-            format!("{line}\n")
-        };
+            (Scope::Key(parent), None) => {
+                lines.push(format!("{start}{}", list_item(parent, entry)));
+                scopes.push((column, Scope::Value));
+            }
+        }
     }
-    result
+    let is_repeated = |one: &String, other: &String| one.trim() == REDACTED && other.trim() == REDACTED;
+    lines
+        .into_iter()
+        .dedup_by(is_repeated)
+        .map(|line| line + "\n")
+        .collect()
+}
+
+/// Splits an entry of a block mapping; `None` for any other text.
+fn key_and_value(entry: &str) -> Option<(&str, &str)> {
+    let (key, value) = entry
+        .split_once(": ")
+        .or_else(|| Some((entry.strip_suffix(':')?, "")))?;
+    let key = key
+        .strip_prefix(QUOTES)
+        .map_or(Some(key), |rest| rest.strip_suffix(QUOTES))?;
+    (key == "<<" || is_name(key)).then_some((key, value.trim()))
+}
+
+fn is_name(text: &str) -> bool {
+    text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
+        && text
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || "_-./".contains(char))
+}
+
+/// Returns true for a value that is empty, or only an anchor or an alias.
+fn has_no_content(value: &str) -> bool {
+    matches!(value, "" | "null" | "{}" | "[]") || value.strip_prefix(['&', '*']).is_some_and(is_name)
+}
+
+/// Returns true if the value of `key` is shown. `variable` is the `name` in the same item of a list.
+fn is_shown_entry(parent: &str, key: &str, value: &str, variable: &str) -> bool {
+    let unquoted = value.trim_matches(QUOTES);
+    match (parent, key) {
+        _ if has_no_content(value) => true,
+        _ if value.contains('{') && value.starts_with(['{', '[', '&', '!']) => false,
+        ("env", "name") => true,
+        ("env", "value") => is_shown_variable(variable, unquoted),
+        ("env" | "environment", _) => is_shown_variable(key, unquoted),
+        (_, "key") => REFERENCES.contains(&parent),
+        _ => PUBLIC_KEYS.contains(&key) || is_shown_variable(key, unquoted),
+    }
+}
+
+fn scope_below<'a>(parent: &'a str, key: &'a str, value: &str) -> Scope<'a> {
+    match (parent, key) {
+        _ if !has_no_content(value) => Scope::Value,
+        ("env" | "environment", "<<") => Scope::Key(parent),
+        ("env", "valueFrom") => Scope::Key(key),
+        ("env" | "environment", _) => Scope::Value,
+        (_, "args" | "command" | "entrypoint" | "test") => Scope::Command,
+        _ => Scope::Key(key),
+    }
+}
+
+/// Returns the text that is shown for an item of the list `parent`.
+fn list_item(parent: &str, item: &str) -> String {
+    let is_public = has_no_content(item) || (PUBLIC_KEYS.contains(&parent) && !item.starts_with(['{', '[']));
+    match item.trim_matches(QUOTES).split_once('=') {
+        _ if is_public => item.to_owned(),
+        Some((name, value)) if is_shown_variable(name, value) && is_name(name) => item.to_owned(),
+        Some((name, _)) if parent == "environment" && is_name(name) => format!("{name}={REDACTED}"),
+        _ => REDACTED.to_owned(),
+    }
+}
+
+/// Returns the text that is shown for a word of a command, or for a line of a script.
+fn command_line(line: &str) -> &str {
+    let is_shown = match line.split_whitespace().collect_vec()[..] {
+        ["sh" | "bash" | "-c" | "|" | "|-" | "esac"] => true,
+        ["exec", program] => program.strip_prefix('/').is_some_and(is_name),
+        ["export", assignment] => {
+            let parts = assignment.split_once('=');
+            parts.is_some_and(|(name, value)| {
+                is_name(name) && is_shown_variable(name, value) && !value.contains(';')
+            })
+        }
+        _ => false,
+    };
+    if is_shown { line } else { REDACTED }
 }

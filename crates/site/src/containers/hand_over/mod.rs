@@ -8,6 +8,7 @@
 
 mod definition;
 mod diff;
+mod shown;
 #[cfg(test)]
 pub(super) mod tests;
 mod trial;
@@ -120,7 +121,7 @@ pub(super) fn mentions_secret(text: &str) -> bool {
     SECRET_WORDS.iter().any(|word| text.contains(word))
 }
 
-/// Returns true if a variable may hold a credential, so that it must be neither committed nor printed.
+/// Returns true if a variable may hold a credential, so that it must not be committed. Output uses [`shown`].
 pub(super) fn is_secret(name: &str, value: &str) -> bool {
     let is_plain = value.parse::<bool>().is_ok()
         || value.parse::<i64>().is_ok()

@@ -122,3 +122,65 @@ KAFKA_OPTS: -Da=b -Dstore.password=hidden";
         "{diff}"
     );
 }
+
+#[test]
+fn diff_shows_only_listed_values() {
+    let new = "x-shared: &shared
+  region: hidden
+services:
+  kafka:
+    image: kafka:4 # hidden
+    command:
+      - |
+        export KAFKA_NODE_ID=1
+        export LICENSE=hidden
+    environment:
+      <<: *shared
+      user: hidden
+      LICENSE: hidden
+      TZ: UTC
+      KAFKA_PLUGIN_PIN: 1234
+      KAFKA_HEAP_OPTS: -Xmx1G
+        -Dmade.up=hidden
+      KAFKA_OPTS: -Xss1m -Dmade.up=hidden
+  other:
+    environment:
+    - license=hidden
+    - LOG_DIR=/logs
+  flow: {environment: {license: hidden}}
+env:
+  - {name: license, value: hidden}
+  - name: CLUSTER_ID
+    value: one
+  - value: hidden
+    name: license";
+    let diff = diff("file", "", new);
+
+    assert!(!diff.contains("hidden") && !diff.contains("1234"), "{diff}");
+    for shown in [
+        "image: kafka:4",
+        "export KAFKA_NODE_ID=1",
+        "<<: *shared",
+        "LICENSE: [redacted]",
+        "TZ: UTC",
+        "KAFKA_HEAP_OPTS: -Xmx1G",
+        "- LOG_DIR=/logs",
+        "value: one",
+    ] {
+        assert!(diff.contains(shown), "{shown} in {diff}");
+    }
+}
+
+#[test]
+fn trial_quotes_only_listed_values() {
+    let mut definition = definition(1, "");
+    definition.variables =
+        variables("LICENSE=hidden-1\nKAFKA_OPTS=-Xss1m -Dmade.up=hidden-2\nTZ=Europe/Oslo");
+    let directory = tempfile::tempdir().unwrap();
+    let setup = format!("TMPDIR={}", directory.path().display());
+
+    let result = definition.try_start(&Exec::new(["env"]), &setup, "echo hidden-1 hidden-2 Europe/Oslo");
+
+    let error = result.unwrap_err().to_string();
+    assert!(error.ends_with("[redacted] [redacted] Europe/Oslo"), "{error}");
+}

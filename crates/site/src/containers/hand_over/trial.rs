@@ -1,16 +1,20 @@
 //! Runs an entrypoint up to the start of Kafka, and compares the file that it has rendered.
 
+use std::cmp::Reverse;
+
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_config::environment;
 use kraft_bridge_migration::secrets::{is_secret_config, is_shown, shown};
 use kraft_bridge_node::kafka::Settings;
 use kraft_bridge_protocol::properties;
 
+use super::shown::{is_shown_option, is_shown_variable};
 use super::{Definition, is_secret};
 use crate::containers::Exec;
 use crate::process::quote_end;
 
+/// The length in bytes below which a value also occurs in unrelated output. It is then removed only as a credential.
+const HIDDEN_LENGTH_MIN: usize = 4;
 /// Separates the entrypoint's output from the file.
 const MARKER: &str = "--- rendered file ---\n";
 /// Replaces `java` with a script that copies Kafka's file instead of starting Kafka. Should an entrypoint choose its
@@ -73,16 +77,26 @@ impl Definition {
             .collect()
     }
 
+    /// Removes the values that are not shown, and the values of the options in them.
     fn redacted(&self, output: &str) -> String {
-        let settings = self
-            .settings
+        let settings = self.settings.iter().filter(|(key, value)| !is_shown(key, value));
+        let variables = self
+            .variables
             .iter()
-            .filter_map(|(key, value)| environment::encode(key, value));
-        let secrets = settings
-            .chain(self.variables.clone())
-            .filter(|(name, value)| is_secret(name, value));
-        secrets.fold(output.to_owned(), |text, (_, value)| {
-            text.replace(&value, "[redacted]")
-        })
+            .filter(|(name, value)| !is_shown_variable(name, value));
+        let mut hidden = Vec::new();
+        for (name, value) in settings.chain(variables) {
+            let options = value.split_whitespace().filter(|option| !is_shown_option(option));
+            let parts =
+                options.filter_map(|option| Some(option.split_once('=')?.1.trim_matches(['"', '\'', ';'])));
+            let is_distinct = |text: &&str| text.len() >= HIDDEN_LENGTH_MIN && text.parse::<bool>().is_err();
+            hidden.extend(parts.chain([value.as_str()]).filter(is_distinct));
+            hidden.extend(is_secret(name, value).then_some(value.as_str()));
+        }
+        // One value can contain another.
+        hidden.sort_by_key(|value| Reverse(value.len()));
+        hidden
+            .into_iter()
+            .fold(output.to_owned(), |text, value| text.replace(value, "[redacted]"))
     }
 }
