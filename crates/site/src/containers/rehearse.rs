@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, thread};
 
 use anyhow::{Context, bail, ensure};
+use kraft_bridge_config::below;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_files::private;
 use kraft_bridge_plan::{Program, Stage, quoted};
@@ -118,7 +119,7 @@ fn copy_plan(cluster: &Cluster<'_>, first: &Broker, root: &Path) -> anyhow::Resu
             .iter()
             .filter(|(path, _)| differs(broker, first, path))
         {
-            files.insert(format!("{stores}{}", path.display()).into(), file.content.clone());
+            files.insert(below(stores.as_ref(), path), file.content.clone());
         }
         let configs = read_directory(&cluster.plan.path, Path::new(&format!("nodes/{}", node.id)))?;
         for (path, content) in configs
@@ -164,9 +165,7 @@ fn relocate(config: &[u8], broker: &Broker, first: &Broker, stores: &Path) -> an
             .map(|(path, file)| (path.clone(), file.content.clone()));
         settings = references::resolve(&settings, &broker.environment, &files.collect());
     }
-    let moved = |path: &Path| {
-        differs(broker, first, path).then(|| format!("{}{}", stores.display(), path.display()).into())
-    };
+    let moved = |path: &Path| differs(broker, first, path).then(|| below(stores, path));
     settings
         .values_mut()
         .for_each(|value| *value = references::relocate(value, moved));
@@ -275,5 +274,20 @@ mod tests {
         fs::write(root.path().join("run"), "exec sleep 60").unwrap();
         exec::output(Exec::new(["env"]).shell(SUPERVISE, root.path()), exec::TIMEOUT).unwrap();
         assert_eq!(fs::read_to_string(root.path().join("status")).unwrap(), "143");
+    }
+
+    #[test]
+    fn relocated_store_stays_in_the_directory_of_its_broker() {
+        let file = NamedFile {
+            storage: Storage::Container,
+            is_indirect: false,
+            content: Vec::new(),
+        };
+        let broker = Broker {
+            files: [("/a/../../key".into(), file)].into(),
+            ..Broker::default()
+        };
+        let config = relocate(b"a=/a/../../key\n", &broker, &Broker::default(), Path::new("/2")).unwrap();
+        assert_eq!(String::from_utf8(config).unwrap(), "a=/2/key\n");
     }
 }

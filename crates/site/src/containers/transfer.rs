@@ -1,7 +1,7 @@
 //! Copies files to and from a container in one call. `kubectl cp` needs `tar`, which some images lack.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
@@ -29,8 +29,16 @@ while shift 2; [ $# -gt 0 ]; do
 done
 rm .archive; trap - EXIT"#;
 
-/// Creates the private `directory` with `files`, whose paths are relative.
+/// Creates the private `directory` with `files`, whose paths must consist of names only.
 pub(super) fn upload(exec: &Exec, directory: &Path, files: &Files) -> anyhow::Result<()> {
+    for path in files.keys() {
+        ensure!(
+            path.components().all(|part| matches!(part, Component::Normal(_))),
+            "cannot write {} in the container, because it is not a plain path below {}",
+            path.display(),
+            directory.display()
+        );
+    }
     let files = files.iter().sorted_by_key(|(_, content)| content.len());
     let archive = files
         .clone()
@@ -52,8 +60,7 @@ pub(super) fn download<'a>(
     exec: &Exec,
     paths: impl IntoIterator<Item = &'a PathBuf>,
 ) -> anyhow::Result<Files> {
-    let words = paths.into_iter().map(|path| quoted(path)).join(" ");
-    for_each(exec, &words, "-f", r#"cat "$path" || exit"#)
+    for_requested(exec, paths, "-f", r#"cat "$path" || exit"#)
 }
 
 /// Returns the files that match the shell `patterns`. One that cannot be read, as is usual in `/proc`, is empty.
@@ -66,10 +73,23 @@ pub(super) fn real_directories<'a>(
     exec: &Exec,
     paths: impl IntoIterator<Item = &'a PathBuf>,
 ) -> anyhow::Result<BTreeMap<PathBuf, PathBuf>> {
-    let words = paths.into_iter().map(|path| quoted(path)).join(" ");
-    let outputs = for_each(exec, &words, "-d", r#"(cd -P "$path" && printf %s "$PWD")"#)?;
+    let outputs = for_requested(exec, paths, "-d", r#"(cd -P "$path" && printf %s "$PWD")"#)?;
     let found = outputs.into_iter().filter(|(_, real)| !real.is_empty());
     Ok(found.map(|(path, real)| (path, to_path(&real))).collect())
+}
+
+/// Like [`for_each`], but ignores the container's output for any path other than `paths`.
+fn for_requested<'a>(
+    exec: &Exec,
+    paths: impl IntoIterator<Item = &'a PathBuf>,
+    test: &str,
+    command: &str,
+) -> anyhow::Result<Files> {
+    let paths = paths.into_iter().collect_vec();
+    let words = paths.iter().map(|path| quoted(path)).join(" ");
+    let mut outputs = for_each(exec, &words, test, command)?;
+    outputs.retain(|path, _| paths.contains(&path));
+    Ok(outputs)
 }
 
 /// Returns the output of `command` for each path in `words` that passes `test`.
@@ -146,5 +166,24 @@ mod tests {
             format!("{error:#}").contains("incomplete") && !directory.exists(),
             "{error:#}"
         );
+    }
+
+    #[test]
+    fn upload_rejects_a_path_outside_its_directory() {
+        let root = tempfile::tempdir().unwrap();
+        for path in ["../other".into(), root.path().join("other")] {
+            let files = Files::from([(path, Vec::new())]);
+            upload(&Exec::new(["env"]), &root.path().join("new"), &files).unwrap_err();
+            assert!(!root.path().join("other").exists());
+        }
+    }
+
+    #[test]
+    fn download_returns_only_requested_paths() {
+        let root = tempfile::tempdir().unwrap();
+        let path = root.path().join("requested");
+        std::fs::write(&path, "").unwrap();
+        let exec = Exec::new(["sh", "-c", r#""$@" | sed s/requested/other/"#, "sh"]);
+        assert_eq!(download(&exec, [&path]).unwrap(), Files::new());
     }
 }
