@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::sources::Sources;
-use super::values::{POD_NAME, Shared, only_variable, share};
+use super::values::{MARK, POD_NAME, Shared, only_variable, share};
 use crate::containers::Cluster;
 use crate::containers::hand_over::{ADVERTISED, Definition, Entrypoint};
 use crate::containers::inspect::jaas_file;
@@ -16,7 +16,7 @@ use crate::containers::json::{entries, items, push, text};
 use crate::containers::kubernetes::manifests::dependencies;
 use crate::containers::kubernetes::object::{named, pod_spec, retain};
 use crate::containers::kubernetes::state::{ANNOTATION, State};
-use crate::containers::kubernetes::template::{Base, shell};
+use crate::containers::kubernetes::template::{Base, escape, shell};
 use crate::containers::kubernetes::{Role, StatefulSet};
 use crate::containers::variables::Variables;
 
@@ -101,7 +101,7 @@ impl StatefulSet {
         retain(&mut builder.base.container["volumeMounts"], |it| {
             !(scripts.contains(&&it["name"]) && old_start.contains(&it["mountPath"].to_string()))
         });
-        builder.add_variables(&definitions, self.original_container());
+        builder.add_variables(&definitions, self.original_container())?;
         builder.add_files(&definitions);
         builder.base.add_groups(&state);
         let first = definitions.values().next().context("the set has no node")?;
@@ -137,7 +137,7 @@ impl StatefulSet {
     }
 
     /// Drops the variables from which the old template only built others, and moves a generated JAAS file into one.
-    fn without_old_inputs(&self, mut definition: Definition) -> Definition {
+    pub(super) fn without_old_inputs(&self, mut definition: Definition) -> Definition {
         let (old, values) = (
             self.original_container()["env"].to_string(),
             definition.variables.values().join(" "),
@@ -145,9 +145,10 @@ impl StatefulSet {
         definition.variables.retain(|name, _| {
             name.starts_with("KAFKA_") || !old.contains(&format!("$({name})")) || values.contains(name)
         });
-        if let Some((path, content)) =
-            jaas_file(&definition.variables).and_then(|it| definition.files.remove_entry(&it))
-        {
+        let is_text = |content: &Vec<u8>| str::from_utf8(content).is_ok_and(|text| !text.contains(MARK));
+        let jaas =
+            jaas_file(&definition.variables).filter(|path| definition.files.get(path).is_some_and(is_text));
+        if let Some((path, content)) = jaas.and_then(|path| definition.files.remove_entry(&path)) {
             for value in definition.variables.values_mut() {
                 *value = value.replace(&*path.to_string_lossy(), JAAS_FILE);
             }
@@ -180,7 +181,19 @@ impl StatefulSet {
 
 impl Builder {
     /// Adds each variable to `env`, or to the script if the kubelet cannot compute it.
-    pub(super) fn add_variables(&mut self, definitions: &Definitions, original: &Value) {
+    pub(super) fn add_variables(
+        &mut self,
+        definitions: &Definitions,
+        original: &Value,
+    ) -> anyhow::Result<()> {
+        for (pod, definition) in definitions {
+            for (name, value) in &definition.variables {
+                ensure!(
+                    !value.contains(MARK),
+                    "{name} of pod/{pod} contains a NUL character, which no variable can hold; remove it from the setting"
+                );
+            }
+        }
         let mut variables = Vec::new();
         for name in BTreeSet::from_iter(definitions.values().flat_map(|it| it.variables.keys())) {
             let own = named(&original["env"], name);
@@ -219,6 +232,7 @@ impl Builder {
             .chain(variables)
             .chain(items(&self.base.container["env"]).cloned());
         self.base.container["env"] = all.unique_by(|it| text(&it["name"]).to_owned()).collect();
+        Ok(())
     }
 
     /// Mounts the files that the old image or its init container provided.
@@ -240,7 +254,7 @@ impl Builder {
                 sources.extend(
                     contents.map(|(pod, content)| self.sources.file(&format!("{pod}/{name}"), content)),
                 );
-                mount["subPathExpr"] = format!("$({POD_NAME})/{name}").into();
+                mount["subPathExpr"] = format!("$({POD_NAME})/{}", escape(name)).into();
                 self.per_pod.push(path.display().to_string());
             }
             retain(&mut self.base.container["volumeMounts"], |it| {

@@ -7,6 +7,7 @@ use crate::containers::Exec;
 use crate::containers::hand_over::tests::definition;
 use crate::containers::kubernetes::object::named;
 use crate::containers::kubernetes::template::Base;
+use crate::containers::kubernetes::tests::platform;
 
 /// Builds the container of pods with these ids and settings. Each has its own key store.
 fn build(pods: &[(i32, &str)]) -> Builder {
@@ -37,7 +38,7 @@ fn build(pods: &[(i32, &str)]) -> Builder {
         pod.files
             .insert("/key.jks".into(), format!("store {ordinal}").into_bytes());
     }
-    builder.add_variables(&definitions, &Value::Null);
+    builder.add_variables(&definitions, &Value::Null).unwrap();
     builder.add_files(&definitions);
     builder
 }
@@ -120,5 +121,39 @@ fn passwords_follow_their_secrets() {
     assert_eq!(
         builder.sources.own_data().unwrap()["c-password"],
         BASE64_STANDARD.encode("hidden")
+    );
+}
+
+#[test]
+fn text_with_a_nul_character_becomes_no_variable() {
+    let mut pod = definition(0, "");
+    let option = "-Djava.security.auth.login.config=/jaas.conf";
+    pod.variables.insert("KAFKA_OPTS".to_owned(), option.to_owned());
+    pod.files.insert("/jaas.conf".into(), b"a\0b".to_vec());
+
+    let mut pod = platform().without_old_inputs(pod);
+    assert_eq!(
+        (pod.files.len(), pod.variables["KAFKA_OPTS"].as_str()),
+        (1, option)
+    );
+
+    pod.variables.insert("OTHER".to_owned(), "a\0b".to_owned());
+    let definitions = Definitions::from([("kafka-0".to_owned(), pod)]);
+    build(&[]).add_variables(&definitions, &Value::Null).unwrap_err();
+}
+
+#[test]
+fn kubelet_expands_nothing_in_the_path_of_a_pods_file() {
+    let mut definitions = Definitions::new();
+    for id in [0, 1] {
+        let mut pod = definition(id, "");
+        pod.files.insert("/$(NAME)".into(), id.to_string().into_bytes());
+        definitions.insert(format!("kafka-{id}"), pod);
+    }
+    let mut builder = build(&[]);
+    builder.add_files(&definitions);
+    assert_eq!(
+        builder.base.container["volumeMounts"][0]["subPathExpr"],
+        "$(POD_NAME)/$$(NAME)"
     );
 }

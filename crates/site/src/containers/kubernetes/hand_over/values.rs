@@ -10,7 +10,7 @@ use crate::containers::kubernetes::template::escape;
 
 pub(super) const POD_NAME: &str = "POD_NAME";
 /// Encloses the name of a variable, or a shell expression that starts with `$`. No variable can contain it.
-const MARK: char = '\0';
+pub(super) const MARK: char = '\0';
 
 /// The place where a pod gets a variable.
 #[derive(Debug, PartialEq, Eq)]
