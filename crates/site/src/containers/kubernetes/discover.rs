@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde_json::Value;
@@ -19,6 +20,7 @@ use crate::containers::json::{entries, items, text};
 use crate::containers::variables::exported;
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Broker, Candidate};
+use crate::process::concurrently;
 
 impl StatefulSet {
     /// Reads a set, by default in kubectl's current context and namespace.
@@ -154,7 +156,7 @@ impl StatefulSet {
         port: u16,
         brokers: &BTreeMap<NodeId, Broker>,
     ) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
-        let (domain, set) = (self.domain()?, self.set_name(Role::Controller));
+        let (domain, set) = (self.domain(brokers.len())?, self.set_name(Role::Controller));
         let mut ordinal = 0;
         let mut endpoints = BTreeMap::new();
         for &id in ids {
@@ -174,22 +176,58 @@ impl StatefulSet {
     }
 
     /// Returns the domain of the namespace's Services, such as `default.svc.cluster.local`.
-    fn domain(&self) -> anyhow::Result<String> {
-        let Some(broker) = self.running_brokers()?.pop() else {
-            // A rollback must work without brokers. A pod's search list completes this name.
-            return Ok(format!("{}.svc", self.kubectl.namespace));
-        };
-        let file = broker.exec.run(&["cat", "/etc/resolv.conf"])?;
-        let prefix = format!("{}.svc.", self.kubectl.namespace);
-        let domain = file
-            .split_whitespace()
-            .find(|word| word.starts_with(&prefix))
-            .with_context(|| {
-                format!(
-                    "pod/{} cannot resolve the names of pods; set its dnsPolicy to ClusterFirstWithHostNet",
-                    broker.name
-                )
-            })?;
-        Ok(domain.trim_end_matches('.').to_owned())
+    fn domain(&self, broker_count: usize) -> anyhow::Result<String> {
+        let running = self.running_brokers()?;
+        let files = concurrently(&running, |broker| broker.exec.run(&["cat", "/etc/resolv.conf"]));
+        // A pod may have ended since it was listed.
+        let files = files.into_iter().flatten().collect_vec();
+        agreed_domain(&self.kubectl.namespace, &files, broker_count).with_context(|| {
+            format!(
+                "the pods of {} cannot resolve the names of pods; set their dnsPolicy to ClusterFirstWithHostNet",
+                reference(&self.original)
+            )
+        })
+    }
+}
+
+/// Returns the domain in the brokers' `resolv.conf` files if it is Kubernetes' default, or if there are several
+/// brokers and all report it. Otherwise returns a name that a pod's search list completes, so a rollback also works
+/// without brokers. Returns `None` if there are files, but none has a domain.
+fn agreed_domain(namespace: &str, files: &[String], broker_count: usize) -> Option<String> {
+    let prefix = format!("{namespace}.svc.");
+    let domains = files.iter().map(|file| {
+        let domain = file.split_whitespace().find(|word| word.starts_with(&prefix))?;
+        Some(domain.trim_end_matches('.'))
+    });
+    let is_confirmed =
+        |domain: &str| files.len() >= broker_count.max(2) || domain == format!("{prefix}cluster.local");
+    match domains.dedup().exactly_one() {
+        Ok(None) => None,
+        Ok(Some(domain)) if is_confirmed(domain) => Some(domain.to_owned()),
+        _ => Some(format!("{namespace}.svc")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn domain_needs_the_agreement_of_all_brokers() {
+        for (domains, broker_count, expected) in [
+            (&["a.example", "a.example"][..], 2, "n.svc.a.example"),
+            (&["cluster.local"], 1, "n.svc.cluster.local"),
+            (&["cluster.local", "a.example"], 2, "n.svc"),
+            (&["a.example", "a.example"], 3, "n.svc"),
+            (&["a.example"], 1, "n.svc"),
+            (&[], 3, "n.svc"),
+        ] {
+            let files = domains
+                .iter()
+                .map(|domain| format!("search n.svc.{domain}"))
+                .collect_vec();
+            assert_eq!(agreed_domain("n", &files, broker_count).unwrap(), expected);
+        }
+        assert_eq!(agreed_domain("n", &["search a.example".to_owned()], 1), None);
     }
 }
