@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use anyhow::Context;
+use itertools::Itertools;
+use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_config::{OperatorFiles, View};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::Plan;
@@ -83,16 +85,16 @@ impl Deployment {
     /// Returns the container's own address for each listener that is advertised at another one.
     fn aliases(&self, directory: &Path) -> anyhow::Result<BTreeMap<Target, Target>> {
         let is_compose = matches!(self.location, Location::Compose(_));
-        let (platform, mut aliases) = (self.location.platform(), BTreeMap::new());
+        let (platform, mut claims) = (self.location.platform(), Vec::new());
         let view = self.view(directory, OperatorFiles::default(), &Gateway(Route::closed()));
         for (id, broker) in &self.brokers {
-            let file = BrokerFile::load(
-                &config_of(directory, broker),
-                None,
-                &view.of_node(*id).unwrap_or_default(),
-            )?;
+            let view = view.of_node(*id).unwrap_or_default();
+            let file = BrokerFile::load(&config_of(directory, broker), None, &view)?;
+            let servers = zookeeper_servers(file.resolved().get(ZOOKEEPER_CONNECT).unwrap_or_default());
+            claims.extend(servers.map(|server| (server.clone(), server)));
             for (advertised, bound) in file.listeners()? {
                 if !needs_alias(&advertised, &bound, is_compose) {
+                    claims.push((advertised.clone(), advertised));
                     continue;
                 }
                 // The listener of a combined node has the name of its container.
@@ -100,11 +102,38 @@ impl Deployment {
                     .controllers(&[*id], bound.port, &self.brokers)?
                     .remove(id);
                 let target = own.filter(|_| is_wildcard(&bound.host)).unwrap_or(bound);
-                aliases.insert((advertised.host, advertised.port), (target.host, target.port));
+                claims.push((advertised, target));
             }
         }
-        Ok(aliases)
+        Ok(undisputed(&claims))
     }
+}
+
+/// Returns the servers in a value of `zookeeper.connect`.
+fn zookeeper_servers(connect: &str) -> impl Iterator<Item = Endpoint> {
+    let servers = connect
+        .split('/')
+        .next()
+        .unwrap_or_default()
+        .split(',')
+        .map(str::trim);
+    servers.filter_map(|server| server.parse().or_else(|_| format!("{server}:2181").parse()).ok())
+}
+
+/// Returns the aliases among `claims`, which are addresses with their targets. An address with several targets gets none.
+fn undisputed(claims: &[(Endpoint, Endpoint)]) -> BTreeMap<Target, Target> {
+    let is_undisputed = |address: &Endpoint| {
+        let rivals = claims.iter().filter(|(other, _)| {
+            other.port == address.port && other.host.eq_ignore_ascii_case(&address.host)
+        });
+        rivals.map(|(_, target)| target).all_equal()
+    };
+    let pair = |endpoint: &Endpoint| (endpoint.host.clone(), endpoint.port);
+    claims
+        .iter()
+        .filter(|(address, target)| address != target && is_undisputed(address))
+        .map(|(address, target)| (pair(address), pair(target)))
+        .collect()
 }
 
 /// Returns true if the gateway must avoid the advertised address. In Compose, it may be a published port, whose proxy
@@ -133,5 +162,27 @@ mod tests {
             let needs = needs_alias(&advertised.parse().unwrap(), &bound.parse().unwrap(), is_compose);
             assert_eq!(needs, expected, "{advertised}");
         }
+    }
+
+    #[test]
+    fn address_of_another_broker_or_of_zookeeper_gets_no_alias() {
+        let listeners = [
+            ("localhost:19092", "one:9092"),
+            ("localhost:29092", "two:9092"),
+            ("one:9093", "one:9093"),
+            ("one:9093", "two:9093"),
+            ("a:2181", "two:9094"),
+            ("b:2182", "two:9095"),
+        ];
+        let listeners =
+            listeners.map(|(address, target)| (address.parse().unwrap(), target.parse().unwrap()));
+        let servers = zookeeper_servers("a, B:2182/kafka").map(|server| (server.clone(), server));
+
+        let aliases = undisputed(&servers.chain(listeners).collect_vec());
+
+        assert_eq!(
+            aliases.keys().map(|(_, port)| *port).collect_vec(),
+            [19092, 29092]
+        );
     }
 }
