@@ -20,6 +20,11 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "a new container gets another address, so the broker would not start or not be reachable",
         fix: "use the DNS name of the service or pod, or 0.0.0.0 in listeners, and restart the broker. Accept this \
             blocker if the address is static, or that of a host which the container cannot leave";
+    UserNotConfirmed = "user-not-confirmed", Blocker(ByCode),
+        summary: "a broker's container reports a user or groups that its definition does not explain",
+        impact: "its new container, and others that are modeled on it, would run with those ids",
+        fix: "restart that container from its definition, and run `kraft-bridge plan --refresh PLAN`. Accept this \
+            blocker if the ids are intended";
     ComposeUnsupported = "compose-unsupported", Blocker(Never("the project must be changed first")),
         summary: "the Compose project uses a feature that kraft-bridge cannot preserve",
         impact: "a recreated container could lose its data, its address or its phase",

@@ -21,6 +21,7 @@ mod preflight;
 pub mod rehearse;
 mod site;
 mod transfer;
+mod users;
 mod variables;
 mod workload;
 mod yaml;

@@ -8,6 +8,7 @@ use kraft_bridge_plan::{Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::users::DeclaredUser;
 use super::{Images, compose, kubernetes};
 
 /// The mount point of a dedicated controller's volume. Its metadata log is in the subdirectory `data`.
@@ -44,6 +45,8 @@ pub struct Broker {
     /// The image in its definition.
     pub(crate) image: String,
     pub(crate) user: User,
+    /// The limits for `user`; `None` if it starts as root in Compose, and in a plan of version 0.3.0.
+    pub(crate) declared_user: Option<DeclaredUser>,
     /// Its `log.dirs`, as paths in the container.
     pub(crate) log_dirs: Vec<PathBuf>,
     /// Its JVM options in the variables of Kafka's start script, and the other variables that it may read.

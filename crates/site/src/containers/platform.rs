@@ -9,6 +9,7 @@ use kraft_bridge_plan::sequencer::{NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+use super::users::DeclaredUser;
 use super::{Broker, Cluster, Exec, Workload};
 use crate::Deliverables;
 
@@ -18,6 +19,8 @@ pub struct Candidate {
     pub(crate) name: String,
     pub(crate) image: String,
     pub(crate) exec: Exec,
+    /// The user in its definition; `None` if it may become any user.
+    pub(crate) user: Option<DeclaredUser>,
     /// The names of the variables that the user has set, as opposed to the image or its entrypoint.
     pub(crate) variables: Vec<String>,
     /// The mount points whose content outlives the container, and that the new container also gets.

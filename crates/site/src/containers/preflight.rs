@@ -14,7 +14,7 @@ use kraft_bridge_terminal::error_message;
 
 use super::check::check_workload;
 use super::inspect::{Inspected, inspect};
-use super::{Cluster, Platform};
+use super::{Cluster, Platform, users};
 use crate::process::concurrently;
 
 /// Inspects the running brokers among the containers whose names are selected, and orders them by id.
@@ -44,7 +44,7 @@ impl Cluster<'_> {
     /// Returns the findings of `plan` and `preflight`. Once the migration has started, `apply` checks the images.
     pub fn findings(&self, is_started: bool) -> anyhow::Result<Vec<Finding>> {
         let (manifest, mut findings) = (&self.plan.manifest, self.live_findings()?);
-        // The trial needs the permissions and volumes that such a blocker reports as missing.
+        // The trial needs the permissions and volumes that such a blocker reports as missing, and runs as the user.
         if !is_started
             && !findings.iter().any(|it| {
                 matches!(
@@ -53,6 +53,7 @@ impl Cluster<'_> {
                         | Code::StatefulSetUnsupported
                         | Code::ComposeUnsupported
                         | Code::DataNotOnVolume
+                        | Code::UserNotConfirmed
                 )
             })
         {
@@ -85,6 +86,7 @@ impl Cluster<'_> {
     pub(crate) fn live_findings(&self) -> anyhow::Result<Vec<Finding>> {
         let is_broker = |name: &str| self.deployment.brokers.values().any(|broker| broker.name == name);
         let mut findings = self.platform().check(self)?;
+        findings.extend(users::unconfirmed(self.deployment.brokers.values()));
         findings.extend(
             running_brokers(self.platform(), is_broker)?
                 .into_iter()

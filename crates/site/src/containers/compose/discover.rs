@@ -15,6 +15,7 @@ use super::idle::Attachment;
 use super::{PRIVATE_DIRECTORY, Project, secrets};
 use crate::containers::Candidate;
 use crate::containers::json::entries;
+use crate::containers::users::DeclaredUser;
 
 impl Project {
     /// Finds the project whose running brokers were created from `files`, and possibly from further files.
@@ -79,6 +80,7 @@ pub(super) fn candidates(project: &Project) -> anyhow::Result<Vec<Candidate>> {
             name: container.service().to_owned(),
             image: engine.image_name(&container),
             exec: engine.exec(&container.id, &[]),
+            user: DeclaredUser::of_container(&container.image, &container.config, &container.host_config),
             variables,
             volumes: mounts.into_iter().map(|mount| mount.destination).collect(),
             placement: Vec::new(),

@@ -112,6 +112,7 @@ fn read_broker(candidate: &Candidate, process: &ContainerProcess) -> anyhow::Res
             name: name.clone(),
             image: candidate.image.clone(),
             user: process.user.clone(),
+            declared_user: candidate.user.clone(),
             log_dirs,
             environment,
             files: files.clone().into_iter().map(named).collect(),

@@ -17,6 +17,7 @@ use super::state::{Assignment, State};
 use super::template::FILES_VOLUME;
 use super::{Role, StatefulSet};
 use crate::containers::json::{entries, items, text};
+use crate::containers::users::DeclaredUser;
 use crate::containers::variables::exported;
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Broker, Candidate};
@@ -107,6 +108,10 @@ impl StatefulSet {
                     name: name(&pod).to_owned(),
                     image: text(&named(&pod["spec"]["containers"], &container)["image"]).to_owned(),
                     exec: self.kubectl.exec(name(&pod), &container, &[]),
+                    user: Some(DeclaredUser::of_pod(
+                        &pod["spec"],
+                        named(&pod["spec"]["containers"], &container),
+                    )),
                     is_rolled_back: is_users_template
                         && assignment.as_ref().is_some_and(|own| own.is_original),
                     variables: match assignment {
