@@ -184,6 +184,7 @@ fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
         }
         deployment.brokers.insert(found.id, broker);
     }
+    deployment.confirm_template();
     Ok(inspected)
 }
 

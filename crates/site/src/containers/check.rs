@@ -42,7 +42,7 @@ pub(super) fn check_workload(cluster: &Cluster<'_>, workload: &Workload) -> anyh
     } = workload;
     let (subject, broker) = (
         format!("{program} on node {node} in the image {image}"),
-        cluster.template(*node),
+        &*cluster.confirmed_template(*node),
     );
     let check = || {
         let checks = checks(broker, workload)?;

@@ -20,6 +20,7 @@ mod platform;
 mod preflight;
 pub mod rehearse;
 mod site;
+mod template;
 mod transfer;
 mod users;
 mod variables;

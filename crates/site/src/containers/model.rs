@@ -8,6 +8,7 @@ use kraft_bridge_plan::{Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::template::Declared;
 use super::users::DeclaredUser;
 use super::{Images, compose, kubernetes};
 
@@ -51,6 +52,8 @@ pub struct Broker {
     pub(crate) log_dirs: Vec<PathBuf>,
     /// Its JVM options in the variables of Kafka's start script, and the other variables that it may read.
     pub(crate) environment: BTreeMap<String, String>,
+    /// The facts that can confirm `environment` and `files`; `None` in a plan of version 0.3.0.
+    pub(crate) declared: Option<Declared>,
     /// The files that its configuration and its options name.
     pub files: BTreeMap<PathBuf, NamedFile>,
     /// The stores that its configuration names, but that it runs without.

@@ -23,6 +23,8 @@ pub struct Candidate {
     pub(crate) user: Option<DeclaredUser>,
     /// The names of the variables that the user has set, as opposed to the image or its entrypoint.
     pub(crate) variables: Vec<String>,
+    /// The values of its variables according to the platform, unless kraft-bridge derived them from a broker.
+    pub(crate) values: BTreeMap<String, String>,
     /// The mount points whose content outlives the container, and that the new container also gets.
     pub(crate) volumes: Vec<PathBuf>,
     /// The values that the platform passes to it and that differ on another host, each after the name of its source.

@@ -64,6 +64,7 @@ impl Cluster<'_> {
                 .controllers()
                 .filter_map(|node| self.unnamed_controller(node)),
         );
+        findings.extend(self.unconfirmed_code());
         if !is_started {
             findings.extend(single_controller(
                 manifest.controllers().count(),

@@ -16,6 +16,7 @@ use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_protocol::{NodeId, properties};
 
 use super::model::Storage;
+use super::template::is_own_path;
 use super::transfer::Files;
 use super::{Broker, CONTROLLER_VOLUME, Cluster, Location, Workload, bundle, variables};
 
@@ -69,8 +70,8 @@ impl<'a> Cluster<'a> {
             .node(node)
             .with_context(|| format!("the plan has no node {node}"))?;
         let config = read(&self.plan.config(planned, stage))?;
-        let (&template, broker) = self.template_entry(node);
-        let is_broker = template == node;
+        let broker = &*self.confirmed_template(node);
+        let is_broker = self.deployment.brokers.contains_key(&node);
         let mut files = self.copied_files(broker, is_broker);
         if let (Program::KraftBridge, Some(jaas)) = (program, self.plan.existing_zookeeper_jaas()) {
             files.insert(ZOOKEEPER_JAAS.into(), read(&jaas)?);
@@ -150,6 +151,7 @@ impl<'a> Cluster<'a> {
             Storage::OtherVolume => false,
         });
         lacking
+            .filter(|(path, _)| !is_own_path(path))
             .filter(|(_, file)| !has_limit || file.content.len() <= SECRET_FILE_SIZE_MAX)
             .map(|(path, file)| (path.clone(), file.content.clone()))
             .collect()

@@ -14,8 +14,9 @@ use super::engine::{Container, Engine};
 use super::idle::Attachment;
 use super::{PRIVATE_DIRECTORY, Project, secrets};
 use crate::containers::Candidate;
-use crate::containers::json::entries;
+use crate::containers::json::{entries, strings};
 use crate::containers::users::DeclaredUser;
+use crate::containers::variables::Variables;
 
 impl Project {
     /// Finds the project whose running brokers were created from `files`, and possibly from further files.
@@ -82,6 +83,7 @@ pub(super) fn candidates(project: &Project) -> anyhow::Result<Vec<Candidate>> {
             exec: engine.exec(&container.id, &[]),
             user: DeclaredUser::of_container(&container.image, &container.config, &container.host_config),
             variables,
+            values: declared_values(&container),
             volumes: mounts.into_iter().map(|mount| mount.destination).collect(),
             placement: Vec::new(),
             // A rollback starts such a service from that definition.
@@ -89,6 +91,17 @@ pub(super) fn candidates(project: &Project) -> anyhow::Result<Vec<Candidate>> {
         });
     }
     Ok(candidates)
+}
+
+/// Returns the variables of a container's definition and image. After a hand-over, some are from a broker's report.
+fn declared_values(container: &Container) -> Variables {
+    if container.is_handed_over() {
+        return Variables::new();
+    }
+    let pairs = strings(&container.config["Env"]).filter_map(|entry| entry.split_once('='));
+    pairs
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
 }
 
 fn project_name(engine: &Engine, files: &[PathBuf]) -> anyhow::Result<String> {

@@ -19,6 +19,7 @@ use self::mounts::Mounts;
 use self::process::ContainerProcess;
 use super::model::{NamedFile, Origin, Storage};
 use super::references::{self, ValueSource};
+use super::template::{Declared, is_recorded};
 use super::transfer::{self, Files};
 use super::variables::{self, Variables};
 use super::{Broker, Candidate, Exec, check};
@@ -115,6 +116,15 @@ fn read_broker(candidate: &Candidate, process: &ContainerProcess) -> anyhow::Res
             declared_user: candidate.user.clone(),
             log_dirs,
             environment,
+            declared: Some(Declared {
+                variables: candidate
+                    .values
+                    .clone()
+                    .into_iter()
+                    .filter(|(name, _)| is_recorded(name))
+                    .collect(),
+                ..Declared::default()
+            }),
             files: files.clone().into_iter().map(named).collect(),
             unused_stores: stores
                 .filter(|path| path.is_absolute() && !files.contains_key(path))
@@ -153,6 +163,11 @@ impl Broker {
         if self.origin.is_generated {
             self.image.clone_from(&earlier.image);
             self.origin = earlier.origin.clone();
+            // The files may have changed since they were compared with the image.
+            self.declared = earlier.declared.clone().map(|declared| Declared {
+                variables: declared.variables,
+                ..Declared::default()
+            });
             // The Log4j file of the new image does not fit the old one.
             self.environment
                 .retain(|name, value| name != variables::LOGGING || !value.contains("-Dlog4j2."));

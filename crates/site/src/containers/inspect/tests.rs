@@ -41,6 +41,7 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
         exec: Exec::new(["env"]),
         user: None,
         variables: Vec::new(),
+        values: Variables::new(),
         volumes: vec![root.join("data")],
         is_rolled_back: false,
         placement: Vec::new(),
@@ -102,6 +103,7 @@ fn value_that_depends_on_the_pods_host_is_a_blocker() {
         exec: Exec::new(["env"]),
         user: None,
         variables: Vec::new(),
+        values: Variables::new(),
         volumes: Vec::new(),
         is_rolled_back: false,
         placement: vec![

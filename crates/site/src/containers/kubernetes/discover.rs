@@ -17,8 +17,9 @@ use super::state::{Assignment, State};
 use super::template::FILES_VOLUME;
 use super::{Role, StatefulSet};
 use crate::containers::json::{entries, items, text};
+use crate::containers::template::is_recorded;
 use crate::containers::users::DeclaredUser;
-use crate::containers::variables::exported;
+use crate::containers::variables::{Variables, exported};
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Broker, Candidate};
 use crate::process::concurrently;
@@ -93,7 +94,7 @@ impl StatefulSet {
     }
 
     pub(super) fn running_brokers(&self) -> anyhow::Result<Vec<Candidate>> {
-        let variables = self.variables()?;
+        let (variables, values) = (self.variables()?, self.declared_values()?);
         let mounts = items(&self.original_container()["volumeMounts"]);
         let lasting =
             mounts.filter(|mount| mount["name"] != FILES_VOLUME && !self.is_ephemeral(text(&mount["name"])));
@@ -118,6 +119,7 @@ impl StatefulSet {
                         Some(own) => self.assigned_variables(own)?,
                         None => variables.clone(),
                     },
+                    values: values.clone(),
                     volumes: volumes.clone(),
                     placement: placement(&pod),
                 });
@@ -153,6 +155,46 @@ impl StatefulSet {
                 .extend(entries(&object["data"]).map(|(key, _)| format!("{}{key}", text(&source["prefix"]))));
         }
         Ok(names)
+    }
+
+    /// Returns the values in the original template that can confirm a broker's report.
+    fn declared_values(&self) -> anyhow::Result<Variables> {
+        let (container, mut values) = (self.original_container(), Variables::new());
+        for source in items(&container["envFrom"]) {
+            let data = self
+                .data(&source["secretRef"], &source["configMapRef"])?
+                .into_iter();
+            values.extend(data.map(|(key, value)| (format!("{}{key}", text(&source["prefix"])), value)));
+        }
+        for variable in items(&container["env"]).filter(|variable| is_recorded(text(&variable["name"]))) {
+            let [secret, map] = ["secretKeyRef", "configMapKeyRef"].map(|kind| &variable["valueFrom"][kind]);
+            let key = secret["key"].as_str().unwrap_or(text(&map["key"]));
+            let value = self.data(secret, map)?.remove(key);
+            values.insert(
+                text(&variable["name"]).to_owned(),
+                value.unwrap_or_else(|| text(&variable["value"]).to_owned()),
+            );
+        }
+        Ok(values)
+    }
+
+    /// Returns the entries of the Secret or the ConfigMap in one of two references. It is empty if both are null.
+    fn data(&self, secret: &Value, map: &Value) -> anyhow::Result<Variables> {
+        let reference = match (secret["name"].as_str(), map["name"].as_str()) {
+            (Some(name), _) => format!("secret/{name}"),
+            (_, Some(name)) => format!("configmap/{name}"),
+            _ => return Ok(Variables::new()),
+        };
+        let object = self.kubectl.get(&reference)?.unwrap_or_default();
+        let decode = |value: &Value| {
+            if secret.is_null() {
+                return Some(text(value).to_owned());
+            }
+            String::from_utf8(BASE64_STANDARD.decode(text(value)).ok()?).ok()
+        };
+        Ok(entries(&object["data"])
+            .filter_map(|(key, value)| Some((key.clone(), decode(value)?)))
+            .collect())
     }
 
     pub(super) fn endpoints(
