@@ -50,6 +50,11 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "change the StatefulSet to a value that is valid on every node, such as the DNS name of a load balancer \
             for the broker's port. After the rollout, run `kraft-bridge plan --refresh PLAN`. Accept this blocker \
             if the value cannot change, as with local volumes";
+    FileHiddenInPods = "file-hidden-in-pods", Blocker(ByCode),
+        summary: "only some pods name a file whose copy would hide a program, or a file on a volume",
+        impact: "all pods share one template, so the other pods would have an empty file at that path",
+        fix: "move the file to a Secret that the template mounts, and run `kraft-bridge plan --refresh PLAN`. Accept \
+            this blocker if the other pods do not need that path";
     PodTemplateReduced = "pod-template-reduced", Warning,
         summary: "probes, hooks or init containers depend on the old image or on ZooKeeper",
         impact: "probes become TCP probes, and the other parts are removed",

@@ -82,8 +82,7 @@ impl StatefulSet {
     /// Returns true if the content of a volume of the original template is lost with the pod.
     pub(super) fn is_ephemeral(&self, volume: &str) -> bool {
         let source = named(&pod_spec(&self.original)["volumes"], volume);
-        !self.claim_templates().contains(&volume)
-            && (source["emptyDir"].is_object() || source["ephemeral"].is_object())
+        !self.claim_templates().contains(&volume) && is_temporary(source)
     }
 }
 
@@ -150,7 +149,10 @@ impl Base {
         container["securityContext"]["runAsUser"] = user.uid.into();
         container["securityContext"]["runAsGroup"] = user.gid.into();
         let mounts = &mut container["volumeMounts"];
-        for path in files(state, image) {
+        for path in files(state, image)
+            .into_iter()
+            .filter(|path| !self.has_lasting_mount(path))
+        {
             retain(mounts, |mount| Path::new(text(&mount["mountPath"])) != path);
             let path = path.to_string_lossy();
             let source = format!("$({POD_VARIABLE}){}", escape(&path));
@@ -160,6 +162,14 @@ impl Base {
             );
         }
         container
+    }
+
+    /// Returns true if the operator mounts a lasting volume at exactly `path`. No copy of a file replaces it.
+    pub(super) fn has_lasting_mount(&self, path: &Path) -> bool {
+        items(&self.container["volumeMounts"]).any(|mount| {
+            let source = named(&self.spec["volumes"], text(&mount["name"]));
+            Path::new(text(&mount["mountPath"])) == path && !is_temporary(source)
+        })
     }
 
     /// Adds the groups that the old image's `/etc/group` gave to the user.
@@ -179,6 +189,10 @@ impl Base {
             }
         }
     }
+}
+
+fn is_temporary(volume: &Value) -> bool {
+    volume["emptyDir"].is_object() || volume["ephemeral"].is_object()
 }
 
 /// Makes a container reserve nothing. An omitted request would default to the limit.

@@ -7,6 +7,8 @@ use kraft_bridge_diagnostics::Code;
 use super::object::mentions_zookeeper;
 use super::state::{Assignment, ENVIRONMENT, State};
 use super::*;
+use crate::containers::model::{NamedFile, Storage};
+use crate::containers::template::Declared;
 use crate::containers::workload::CONFIG;
 use crate::containers::workload::HOLD;
 use crate::containers::{User, yaml};
@@ -298,4 +300,45 @@ fn kubelet_expands_nothing_in_paths_and_commands() {
 
     assert!(set.contains("$(KRAFT_BRIDGE_POD)/$$(A)"), "{set}");
     assert!(set.contains("exec '$$(A) $$$$(A)'"), "{set}");
+}
+
+#[test]
+fn file_of_a_pod_replaces_no_lasting_mount() {
+    let mut state = state(false, &[("new", false), ("new", false)]);
+    let files = &mut state.pods.get_mut("kafka-1").unwrap().files;
+    files.insert("/tls".into(), "file-0".to_owned());
+
+    let set = platform().definition(Role::Broker, &state, None).unwrap();
+
+    let mounts = items(&pod_spec(&set)["containers"][0]["volumeMounts"]);
+    let names: Vec<_> = mounts
+        .filter(|mount| mount["mountPath"] == "/tls")
+        .map(|mount| text(&mount["name"]))
+        .collect();
+    assert_eq!(names, ["tls"]);
+}
+
+#[test]
+fn file_of_one_pod_may_hide_no_program_or_volume() {
+    let broker = |path: &str| {
+        let file = NamedFile {
+            storage: Storage::Container,
+            is_indirect: false,
+            content: Vec::new(),
+        };
+        Broker {
+            files: [(path.into(), file)].into(),
+            declared: Some(Declared::default()),
+            ..Broker::default()
+        }
+    };
+    for (path, other, expected) in [
+        ("/config/kafka-0.jks", "/config/kafka-1.jks", None),
+        ("/opt/agent.jar", "/opt/agent.jar", None),
+        ("/usr/bin/made-up", "/config/a", Some(Code::FileHiddenInPods)),
+        ("/tls/made-up", "/config/a", Some(Code::FileHiddenInPods)),
+    ] {
+        let findings = platform().hidden_files(&[&broker(path), &broker(other)]);
+        assert_eq!(findings.first().map(|finding| finding.code), expected, "{path}");
+    }
 }

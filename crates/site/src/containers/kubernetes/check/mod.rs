@@ -3,7 +3,10 @@
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
+
 use itertools::Itertools;
+use kraft_bridge_config::below;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_plan::{Method, Node};
 use serde_json::{Value, json};
@@ -15,9 +18,12 @@ use super::object::{is_terminating, name, pod_spec, reference};
 use super::pods::Snapshot;
 use super::sets::with_immutable_fields;
 use super::state::State;
+use super::template::FILES_VOLUME;
 use super::{CLUSTER_LABEL, Role, StatefulSet};
-use crate::containers::Cluster;
 use crate::containers::json::{entries, items, text};
+use crate::containers::model::Storage;
+use crate::containers::template::is_program;
+use crate::containers::{Broker, Cluster};
 
 /// The labels and annotations with which Argo CD, Flux, Fleet and Config Sync mark their objects.
 const GITOPS_MARKS: [&str; 6] = [
@@ -51,7 +57,39 @@ impl StatefulSet {
         findings.extend(self.denied_connections(manifest.method, &manifest.nodes, &objects));
         findings.extend(objects.iter().filter_map(limit_quota));
         findings.extend(self.removed_parts());
+        findings.extend(self.hidden_files(&cluster.deployment.brokers.values().collect_vec()));
         Ok(findings.into_iter().sorted().dedup().collect())
+    }
+
+    /// Reports the copies that only some `brokers` have, at a path where the others may need another file.
+    pub(super) fn hidden_files(&self, brokers: &[&Broker]) -> Vec<Finding> {
+        let is_copied = |broker: &Broker, path: &Path| {
+            broker
+                .files
+                .get(path)
+                .is_some_and(|file| file.storage == Storage::Container)
+        };
+        let is_on_volume = |path: &Path| {
+            let path = below("/".as_ref(), path);
+            let mounts = items(&self.original_container()["volumeMounts"])
+                .filter(|mount| path.starts_with(text(&mount["mountPath"])));
+            let innermost = mounts.max_by_key(|mount| text(&mount["mountPath"]).len());
+            innermost.is_some_and(|mount| {
+                mount["name"] != FILES_VOLUME && !self.is_ephemeral(text(&mount["name"]))
+            })
+        };
+        let mut findings = Vec::new();
+        // A plan of version 0.3.0 keeps its behaviour.
+        for broker in brokers.iter().filter(|broker| broker.declared.is_some()) {
+            for path in broker.files.keys().filter(|path| is_copied(broker, path)) {
+                let is_in_all = brokers.iter().all(|other| is_copied(other, path));
+                if !is_in_all && (is_program(path) || is_on_volume(path)) {
+                    let problem = format!("it needs a copy of {}, but other pods do not", path.display());
+                    findings.push(Code::FileHiddenInPods.at(format!("pod/{}", broker.name), problem));
+                }
+            }
+        }
+        findings
     }
 
     /// Reports a template that is neither the original nor the one that kraft-bridge wrote.

@@ -239,6 +239,9 @@ impl Builder {
     pub(super) fn add_files(&mut self, definitions: &Definitions) {
         let mut sources = Vec::new();
         for path in BTreeSet::<&PathBuf>::from_iter(definitions.values().flat_map(|it| it.files.keys())) {
+            if self.base.has_lasting_mount(path) {
+                continue;
+            }
             let name = path.to_string_lossy();
             let (name, mut mount) = (
                 name.trim_start_matches('/'),
