@@ -23,7 +23,7 @@ use kraft_bridge_site::identity;
 use kraft_bridge_terminal::error_message;
 
 use super::controllers::{dedicated_ids, free_port};
-use super::{NewPlan, PlanRequest, draft, write};
+use super::{NewPlan, PlanRequest, draft, require_own_references, write};
 
 /// Writes the plan for the brokers at `location`. Completes `request` with their files and the default controllers.
 pub(super) fn create(
@@ -112,6 +112,7 @@ fn complete_request(
         request.broker_configs.push(path);
         files.push(file.with_id(found.id));
     }
+    require_own_references(&files)?;
     let options = &mut request.options;
     options.controller_log_dir = log_dir();
     if options.controllers.is_empty() && !files.iter().any(BrokerFile::uses_controllers) {

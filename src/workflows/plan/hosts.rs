@@ -26,7 +26,9 @@ use kraft_bridge_site::systemd::{Access, Discovery, Fleet, NamedBy, config_of};
 use kraft_bridge_terminal::error_message;
 
 use super::controllers::{dedicated_ids, free_port};
-use super::{NewPlan, PlanRequest, adopt, draft, source, with_zookeeper_credentials, write};
+use super::{
+    NewPlan, PlanRequest, adopt, draft, require_own_references, source, with_zookeeper_credentials, write,
+};
 
 /// The options of `plan` for hosts.
 #[derive(Debug)]
@@ -197,7 +199,8 @@ fn read_files(
     let files = fleet
         .processes()
         .map(|(id, _)| broker_file(fleet, directory, id))
-        .try_collect()?;
+        .try_collect::<_, Vec<_>, _>()?;
+    require_own_references(&files)?;
     Ok((
         files,
         request

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_config::{
     ClientConfig, ConfigError, OperatorFiles, Properties, View, has_zookeeper_credentials,
 };
@@ -192,6 +193,20 @@ fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> 
         adopted_in,
         zookeeper_jaas: jaas.map(Path::to_owned),
     })
+}
+
+/// Checks those of the nodes' files from which an adoption takes the settings for the controllers and for ZooKeeper.
+fn require_own_references(files: &[BrokerFile]) -> anyhow::Result<()> {
+    let Some(for_controllers) = files.iter().find(|file| file.uses_controllers()) else {
+        return Ok(());
+    };
+    let for_zookeeper = files
+        .iter()
+        .find(|file| file.values().get(ZOOKEEPER_CONNECT).is_some());
+    for file in for_zookeeper.into_iter().chain([for_controllers]) {
+        file.require_own_references(&files[0])?;
+    }
+    Ok(())
 }
 
 /// Drops a JAAS file that has only the credentials between brokers.

@@ -9,6 +9,7 @@ use kraft_bridge_config::keys::{
     SASL_MECHANISM_INTER_BROKER_PROTOCOL,
 };
 use kraft_bridge_config::legacy::{advertised_endpoints, listener_protocols, with_old_addresses};
+use kraft_bridge_config::providers::references;
 use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, View, inter_broker_name};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_files::PathError;
@@ -18,6 +19,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::{GenerateError, translate};
+use crate::check::definitions::Key;
 use crate::check::{Mode, is_critical, warning_if};
 use crate::document::Document;
 use crate::{ConfirmedResources, Host, RunningConfig};
@@ -101,6 +103,36 @@ impl BrokerFile {
     /// Returns the settings, with the references resolved in the broker's view.
     pub fn resolved(&self) -> &Properties {
         &self.resolved
+    }
+
+    /// Checks that this file can supply a plan's client properties, which are resolved like the file of the `first` node.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if a reference would then yield a value that only the first node has, other than for the
+    /// setting in which that node uses it.
+    pub fn require_own_references(&self, first: &BrokerFile) -> Result<(), GenerateError> {
+        let (own, borrowed) = (self.values(), self.values().resolved(first.resolved.view()));
+        let is_shared = |key: &str, value: &str| {
+            let mut settings = first.values().with_prefix("");
+            settings.any(|(other, known)| {
+                Key::parse(other).name == Key::parse(key).name && references(known).eq(references(value))
+            })
+        };
+        let is_foreign = |(key, value): &(&str, &str)| {
+            ![Some(*value), self.resolved.get(key)].contains(&borrowed.get(key)) && !is_shared(key, value)
+        };
+        let Some((key, _)) = own
+            .with_prefix("")
+            .filter(|(key, _)| is_for_clients(key))
+            .find(is_foreign)
+        else {
+            return Ok(());
+        };
+        Err(self.error(format!(
+            "the config provider in {key} has another value on the first broker, whose files this host connects with; \
+             set the value directly, or adopt the migration with --broker-config (docs/guides/begun-by-hand.md)"
+        )))
     }
 
     /// Returns true if the file is for migration mode or KRaft mode.
@@ -335,6 +367,21 @@ impl Broker {
     pub(super) fn mechanism(&self) -> &str {
         mechanism(&self.resolved)
     }
+}
+
+/// Returns true if a plan that adopts a migration can connect with a setting.
+fn is_for_clients(key: &str) -> bool {
+    let name = Key::parse(key).name;
+    [
+        "controller.",
+        "sasl.",
+        "ssl.",
+        "zookeeper.",
+        "authorizer.zookeeper.",
+        "password.encoder.",
+    ]
+    .iter()
+    .any(|prefix| name.starts_with(prefix))
 }
 
 /// Returns the brokers that the files belong to, ordered by id.

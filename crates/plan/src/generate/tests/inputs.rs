@@ -1,7 +1,8 @@
-use kraft_bridge_config::View;
+use kraft_bridge_config::{NodeCopies, OperatorFiles, View};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy;
 use kraft_bridge_protocol::BrokerEpoch;
+use kraft_bridge_protocol::Secret;
 
 use super::*;
 
@@ -147,5 +148,38 @@ fn registered_host_is_validated_by_plan_and_refresh() {
 
     for error in [setup.error(), refreshed.unwrap_err().to_string()] {
         assert!(error.contains(r#"broker 1: "{{ b1 }}" is not a host"#), "{error}");
+    }
+}
+
+#[test]
+fn adopted_node_gets_no_value_of_the_first_broker() {
+    let file = |secret: &str, key: &str| {
+        let node = NodeCopies {
+            id: NodeId(1),
+            root: "/copies".into(),
+            variables: Secret([("SECRET".to_owned(), secret.to_owned())].into()),
+        };
+        let view = View::cluster(vec![node], OperatorFiles::default(), View::LOCAL.route);
+        let text = format!(
+            "config.providers=e\nconfig.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+             {key}={secret}-${{e:SECRET}}"
+        );
+        BrokerFile::new(
+            Document::parse("file".as_ref(), text.as_bytes()).unwrap(),
+            None,
+            &view,
+        )
+    };
+    let first = file("one", "ssl.key.password");
+    for (secret, key, is_allowed) in [
+        ("one", "ssl.keystore.password", true),
+        ("two", "listener.name.c.ssl.key.password", true),
+        ("two", "controller.quorum.voters", false),
+    ] {
+        assert_eq!(
+            file(secret, key).require_own_references(&first).is_ok(),
+            is_allowed,
+            "{key}"
+        );
     }
 }
