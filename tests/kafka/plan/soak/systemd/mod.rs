@@ -12,6 +12,7 @@ mod online;
 mod playbook;
 mod process;
 mod rollback;
+mod trust;
 
 use super::assert_contains;
 
