@@ -17,7 +17,10 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::Escaped;
 
+/// Separates the parts of a problem, each of which is a line of an error.
+const SEPARATOR: &str = "; ";
 const ROOT: &str = "root";
+const ACL_ENSEMBLE: &str = "authorizer.zookeeper.url";
 
 /// A process that claims to be a node.
 #[derive(Clone, derive_more::Debug)]
@@ -33,6 +36,8 @@ pub struct Claim {
     pub(crate) settings: Settings,
     /// True if a plan or a migration has already recorded its service.
     pub(crate) is_known: bool,
+    /// True if its host lacks the address with which the broker is registered, as behind NAT.
+    pub(crate) is_elsewhere: bool,
 }
 
 /// A service on a host with systemd.
@@ -67,9 +72,9 @@ pub fn contradiction(claims: &[Claim]) -> Option<Finding> {
     let problem = of_pair.or_else(|| claims.iter().find_map(|claim| claim.foreign_user(claims)))?;
     let nodes = claims
         .iter()
-        .map(|claim| format!("{claim}, with {}", claim.connections()))
-        .join("; ");
-    Some(Code::NodeNotConfirmed.at("nodes", format!("{problem}; {nodes}")))
+        .map(|claim| format!("{claim}, with {}", claim.connections()).replace(';', ","))
+        .join(SEPARATOR);
+    Some(Code::NodeNotConfirmed.at("nodes", format!("{problem}{SEPARATOR}{nodes}")))
 }
 
 /// Reports the new brokers that are not registered, or that hold none of their registered ports.
@@ -78,13 +83,22 @@ pub fn unregistered(claims: &[Claim], registered: &Registrations) -> Vec<Finding
         let ports = registered.get(&claim.id).zip(claim.service.as_ref());
         ports.is_some_and(|(ports, service)| !ports.is_disjoint(&service.ports))
     };
-    // Behind a proxy, the registered ports are not the broker's own. Its user then has to be one that is trusted.
-    let confirmed = claims.iter().filter(|claim| claim.is_known || holds_port(claim));
-    let users = BTreeSet::from_iter(confirmed.filter_map(Claim::user).chain([ROOT]));
+    // Behind a proxy or NAT, the registered address is not the broker's own. Its user then has to be a confirmed one.
+    let users_of = |is_confirmed: &dyn Fn(&&Claim) -> bool| {
+        BTreeSet::from_iter(claims.iter().filter(is_confirmed).filter_map(Claim::user))
+    };
+    let mut users = users_of(&|claim| claim.is_known || (holds_port(claim) && !claim.is_elsewhere));
+    if users.is_empty() {
+        users = users_of(&|claim| holds_port(claim));
+    }
+    users.insert(ROOT);
     let finding = |claim: &Claim| {
         let problem = match registered.get(&claim.id) {
             None => format!("{claim} is not registered in the cluster"),
             Some(_) if claim.user().is_none_or(|user| users.contains(user)) => return None,
+            Some(_) if claim.is_elsewhere => {
+                format!("{claim} is registered with the address of another host")
+            }
             Some(ports) => format!(
                 "{claim} does not listen on its registered port {}",
                 ports.iter().join(" or ")
@@ -104,7 +118,7 @@ pub fn unregistered(claims: &[Claim], registered: &Registrations) -> Vec<Finding
 pub fn require_accepted(findings: &[Finding], accepted: &[Acceptance]) -> anyhow::Result<()> {
     let is_accepted = |finding: &&Finding| accepted.iter().any(|acceptance| acceptance.covers(finding));
     let open = findings.iter().filter(|finding| !is_accepted(finding));
-    let problems = open.map(|finding| Escaped(&finding.problem).to_string().replace("; ", "\n"));
+    let problems = open.map(|finding| Escaped(&finding.problem).to_string().replace(SEPARATOR, "\n"));
     let problems = problems.collect_vec().join("\n");
     ensure!(
         problems.is_empty(),
@@ -136,6 +150,19 @@ impl Claim {
             && !users.contains(&Some(ROOT))
         {
             return Some("brokers on one host run as different users");
+        }
+        // A node could name controllers of its own, whose registrations would confirm it.
+        if users[0] != users[1]
+            && !self.is_known
+            && !other.is_known
+            && self.controllers().is_some() != other.controllers().is_some()
+        {
+            return Some("only the nodes of one user name controllers");
+        }
+        if self.setting(ACL_ENSEMBLE).is_some() != other.setting(ACL_ENSEMBLE).is_some()
+            && self.zookeeper().and(other.zookeeper()).is_some()
+        {
+            return Some("only some nodes have another ZooKeeper for their ACLs");
         }
         // A broker in KRaft mode has only controllers, and one in migration mode has both.
         let agree = match (self.zookeeper(), other.zookeeper()) {
@@ -217,6 +244,7 @@ mod tests {
             }),
             settings: properties::decode(settings.as_bytes()).unwrap(),
             is_known: false,
+            is_elsewhere: false,
         }
     }
 
@@ -229,7 +257,8 @@ mod tests {
                 broker(2, "a", "kafka", "zookeeper.connect=Z2, z1:2181/kafka/"),
             ),
             (ZOOKEEPER, broker(2, "a", "root", ZOOKEEPER)),
-            (ZOOKEEPER, broker(2, "b", "cp-kafka", &both)),
+            (ZOOKEEPER, broker(2, "b", "cp-kafka", ZOOKEEPER)),
+            (ZOOKEEPER, broker(2, "b", "kafka", &both)),
             (
                 &both,
                 broker(2, "b", "kafka", "controller.quorum.bootstrap.servers=c:9093"),
@@ -247,6 +276,8 @@ mod tests {
             broker(0, "a", "other", ZOOKEEPER),
             broker(0, "b", "other", "zookeeper.connect=z1:2181,z2:2181,z3:2181/kafka"),
             broker(0, "b", "other", VOTERS),
+            broker(0, "b", "other", &format!("{ZOOKEEPER}\n{VOTERS}")),
+            broker(0, "b", "other", &format!("{ZOOKEEPER}\n{ACL_ENSEMBLE}=z3")),
             controller,
         ] {
             let finding = contradiction(&[other, broker(1, "a", "kafka", ZOOKEEPER)]).unwrap();
@@ -260,6 +291,16 @@ mod tests {
             );
             assert_eq!(findings[0].code, Code::NodeNotConfirmed);
             require_accepted(&findings, &["node-not-confirmed".parse().unwrap()]).unwrap();
+        }
+    }
+
+    #[test]
+    fn port_on_another_host_counts_only_if_all_brokers_are_behind_nat() {
+        let mut claims = [(1, "kafka"), (2, "other")].map(|(id, user)| broker(id, user, user, ZOOKEEPER));
+        let registered = Registrations::from([(NodeId(1), [9091].into()), (NodeId(2), [9092].into())]);
+        for (index, expected) in [(1, 1), (0, 0)] {
+            claims[index].is_elsewhere = true;
+            assert_eq!(unregistered(&claims, &registered).len(), expected);
         }
     }
 

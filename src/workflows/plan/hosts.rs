@@ -124,7 +124,8 @@ fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path)
         .filter_map(|(id, it)| Some(format!("{id}={}", environment::metrics_url(it)?)));
     request.clients.discovered_metrics = urls.collect();
     let new = draft(request, files, jaas.as_deref())?;
-    discovery.place(&new.draft.manifest)?;
+    // The hosts in --controller and those of a proposal were already surveyed.
+    discovery.place(&new.draft.manifest, NamedBy::Node)?;
     if new.adopted_in.is_some() {
         discovery.require_units(&new.draft.manifest)?;
     }
@@ -386,8 +387,15 @@ impl HostRefresh {
         findings
     }
 
-    pub(super) fn place(&mut self, manifest: &Manifest) -> anyhow::Result<()> {
-        self.discovery.iter_mut().try_for_each(|it| it.place(manifest))
+    pub(super) fn place(&mut self, manifest: &Manifest, has_chosen_hosts: bool) -> anyhow::Result<()> {
+        let origin = if has_chosen_hosts {
+            NamedBy::Operator
+        } else {
+            NamedBy::Node
+        };
+        self.discovery
+            .iter_mut()
+            .try_for_each(|discovery| discovery.place(manifest, origin))
     }
 
     /// Writes the hosts. Returns true if this refresh has changed them.

@@ -31,6 +31,8 @@ use crate::kafka::{Settings, encode};
 use crate::task::jvm;
 use crate::task::process::{read_kafka, read_regular, user_of};
 
+const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+
 /// Finds the brokers.
 #[derive(Serialize, Deserialize)]
 pub struct Survey;
@@ -52,6 +54,8 @@ pub struct Surveyed {
     pub skipped: Vec<String>,
     /// The controllers that migrations have installed.
     pub controllers: Vec<KnownController>,
+    /// The kernel's random id of this boot, which shows that two names lead to one host.
+    pub boot_id: String,
     /// True if a ZooKeeper server runs.
     pub has_zookeeper: bool,
     /// The TCP ports in use.
@@ -112,6 +116,7 @@ impl Survey {
         let mut host = Surveyed {
             controllers: ledger.controllers(),
             skipped: held.collect(),
+            boot_id: fs::read_to_string(BOOT_ID).map_err(FileError::at(BOOT_ID.as_ref(), "read"))?,
             has_zookeeper: processes.iter().any(Process::is_zookeeper),
             ports: listening_ports(),
             ..Surveyed::default()

@@ -27,6 +27,11 @@ const ONLY_ROOT_WRITES: &str = "-maxdepth 0 -user root ! -perm /022";
 const KAFKA_ARGUMENTS: &str = "[.][A-Za-z]*Kafka|org[.]apache[.]zookeeper[.]server[.]";
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// The error for a host that must run Kafka or ZooKeeper, and does not.
+#[derive(Debug, derive_more::Display)]
+#[display("the host runs neither Kafka nor ZooKeeper")]
+pub(super) struct NoKafka;
+
 /// An open connection.
 pub(super) struct Connection {
     pub(super) id: u64,
@@ -73,11 +78,7 @@ impl Connection {
             let script = format!(
                 "if [ -e {LEDGER} ] || grep -qsaE '{KAFKA_ARGUMENTS}' /proc/[0-9]*/cmdline; then echo yes; fi"
             );
-            ensure!(
-                self.script(&script, io::empty())? == "yes",
-                "{} runs neither Kafka nor ZooKeeper",
-                self.remote.name
-            );
+            ensure!(self.script(&script, io::empty())? == "yes", NoKafka);
         }
         self.install()
     }

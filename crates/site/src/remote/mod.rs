@@ -22,7 +22,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::ansible::list_hosts;
-use self::connection::Connection;
+use self::connection::{Connection, NoKafka};
 use crate::Exchange;
 use crate::hook::Hosts;
 use crate::process::{on_threads, wait};
@@ -52,10 +52,13 @@ pub fn disconnect() {
 }
 
 impl Remote {
-    /// Connects to a host that only a node has named. Fails before anything is copied to it, unless it runs Kafka or
-    /// ZooKeeper, or a migration has changed it.
-    pub(crate) fn require_kafka(&self) -> anyhow::Result<()> {
-        self.program(&self.slot(), true).map(drop)
+    /// Returns true if the host runs Kafka or ZooKeeper, or a migration has changed it. Otherwise, nothing was copied
+    /// to it.
+    pub(crate) fn runs_kafka(&self) -> anyhow::Result<bool> {
+        match self.program(&self.slot(), true) {
+            Err(error) if error.is::<NoKafka>() => Ok(false),
+            result => result.map(|_| true),
+        }
     }
 
     /// Runs a task for systemd.

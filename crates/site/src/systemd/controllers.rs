@@ -49,8 +49,8 @@ impl Discovery {
     ///
     /// # Errors
     ///
-    /// Fails if a controller's host is not in the inventory.
-    pub fn place(&mut self, manifest: &Manifest) -> anyhow::Result<()> {
+    /// Fails if a controller's host is not in the inventory, or if its `origin` is a node and it runs no Kafka.
+    pub fn place(&mut self, manifest: &Manifest, origin: NamedBy) -> anyhow::Result<()> {
         self.fleet.controllers.retain(|id, it| {
             manifest.node(*id).is_some_and(|node| *node.host == it.host)
                 && self
@@ -67,21 +67,23 @@ impl Discovery {
                 new.insert(
                     node.id,
                     (
-                        remote.map_or_else(|| self.locate(&node.host, NamedBy::Operator), Ok)?,
+                        remote.map_or_else(|| self.locate(&node.host, origin), Ok)?,
                         node.host.to_string(),
                     ),
                 );
             }
         }
         // The operator may have started a controller on a host that was only surveyed now.
-        let unplaced = Vec::from_iter(
-            manifest
-                .nodes
-                .iter()
-                .map(|node| node.id)
-                .filter(|id| !self.fleet.brokers.contains_key(id)),
-        );
-        self.add(|_, node| is_of_cluster(node, Some(&manifest.cluster_id)) && unplaced.contains(&node.id))?;
+        let brokers = Vec::from_iter(self.fleet.brokers.keys().copied());
+        self.add(|remote, node| {
+            let is_expected = manifest
+                .node(node.id)
+                .is_some_and(|planned| match planned.broker {
+                    Some(_) => node.is_broker && !brokers.contains(&node.id),
+                    None => !node.is_broker && new.get(&node.id).is_none_or(|(own, _)| own == remote),
+                });
+            is_expected && is_of_cluster(node, Some(&manifest.cluster_id))
+        })?;
         for nodes in [&mut self.fleet.brokers, &mut self.fleet.adopted] {
             nodes.retain(|id, _| manifest.node(*id).is_some());
         }
@@ -209,7 +211,7 @@ impl Discovery {
         self.reached(remote).is_some_and(|it| it.has_zookeeper)
     }
 
-    fn reached(&self, remote: &Remote) -> Option<&Surveyed> {
+    pub(super) fn reached(&self, remote: &Remote) -> Option<&Surveyed> {
         self.hosts.get(remote)?.as_ref().ok()
     }
 }

@@ -61,6 +61,8 @@ pub struct Discovery {
     cluster: Option<String>,
     /// The host and the unit of each node that the fleet had at the beginning.
     known: BTreeMap<NodeId, (Remote, String)>,
+    /// The hosts that a node has named, but that run neither Kafka nor ZooKeeper.
+    refused: BTreeSet<Remote>,
     accepted: Vec<Acceptance>,
     /// The doubts about nodes that the operator has accepted.
     pub findings: Vec<Finding>,
@@ -98,6 +100,7 @@ impl Discovery {
             .map(|(id, host)| (*id, (host.remote.clone(), host.process.unit.name.clone())));
         let mut discovery = Discovery {
             known: known.collect(),
+            refused: BTreeSet::new(),
             accepted: accepted.to_vec(),
             findings: Vec::new(),
             fleet,
@@ -181,18 +184,29 @@ impl Discovery {
         registered: &BTreeMap<NodeId, Host>,
         ports: &Registrations,
     ) -> anyhow::Result<()> {
-        let ids = BTreeSet::from_iter(self.running.iter().chain(registered.keys()).copied());
+        let earlier = self.running.iter().chain(self.fleet.brokers.keys());
+        let ids = BTreeSet::from_iter(earlier.chain(registered.keys()).copied());
         let is_member =
             |_: &Remote, node: &SurveyedNode| is_of_cluster(node, cluster_id) && ids.contains(&node.id);
-        // The host at a broker's address may have another process with that id.
-        let elsewhere = concurrently(&Vec::from_iter(registered), |(id, host)| {
+        let lacking = concurrently(&Vec::from_iter(registered), |(id, host)| {
             let mut nodes =
                 found(&self.hosts).filter(|(remote, node)| node.id == **id && is_member(remote, node));
             let is_there = |(remote, node)| self.is_known(remote, node) || has_address(remote, host);
-            Ok(self.by_name(host).filter(|_| !nodes.any(is_there)))
+            Ok((!nodes.any(is_there)).then_some((**id, *host)))
         });
-        self.survey(elsewhere.into_iter().flatten().flatten().collect(), NamedBy::Node);
-        self.require_accepted(identity::unregistered(&self.claims(is_member), ports))?;
+        // The host at a broker's address may have another process with that id.
+        let lacking = BTreeMap::from_iter(lacking.into_iter().flatten().flatten());
+        self.survey(
+            lacking.values().filter_map(|host| self.by_name(host)).collect(),
+            NamedBy::Node,
+        );
+        let mut claims = self.claims(is_member);
+        for claim in &mut claims {
+            claim.is_elsewhere = lacking
+                .get(&claim.id)
+                .is_some_and(|host| !has_name(&claim.host, host));
+        }
+        self.require_accepted(identity::unregistered(&claims, ports))?;
         self.add(is_member)?;
         let missing = registered
             .iter()
@@ -270,13 +284,31 @@ impl Discovery {
             .into_iter()
             .zip(results)
             .filter(|(_, is_own)| matches!(is_own, Ok(true)));
-        let owner = owners.map(|(remote, _)| remote).exactly_one().ok();
-        let named = self.hosts.keys().find(|remote| remote.name == host);
-        let remote = owner.or(named).cloned().or(self.by_name(host));
-        let remote = remote
-            .with_context(|| format!("no reachable host of the inventory has the address {host}; add it"))?;
-        self.survey(vec![remote.clone()], origin);
-        Ok(remote)
+        let owner = owners.map(|(remote, _)| remote.clone()).exactly_one().ok();
+        let named = self.hosts.keys().find(|remote| remote.name == host).cloned();
+        let Some(direct) = named.or(self.by_name(host)) else {
+            return owner.with_context(|| {
+                format!("no reachable host of the inventory has the address {host}; add it")
+            });
+        };
+        // A host can claim any address, so its claim counts only if that address leads to no other host.
+        let is_new = !self.hosts.contains_key(&direct);
+        self.survey(vec![direct.clone()], origin);
+        let boot_id = |remote| self.reached(remote).map(|surveyed| &surveyed.boot_id);
+        let is_other = |owner| {
+            self.refused.contains(&direct) || boot_id(&direct).is_some_and(|id| Some(id) != boot_id(owner))
+        };
+        if let Some(owner) = owner.as_ref().filter(|owner| !is_other(owner)) {
+            if is_new {
+                self.hosts.remove(&direct);
+            }
+            return Ok(owner.clone());
+        }
+        ensure!(
+            !self.refused.contains(&direct),
+            "{host} runs neither Kafka nor ZooKeeper; if it is to run a controller, name it with --controller"
+        );
+        Ok(direct)
     }
 
     fn by_name(&self, host: &str) -> Option<Remote> {
@@ -294,28 +326,36 @@ impl Discovery {
                 .filter(|it| !self.hosts.contains_key(it)),
         );
         let results = concurrently(&new, |remote| {
-            if origin == NamedBy::Node {
-                remote.require_kafka()?;
+            if origin == NamedBy::Node && !remote.runs_kafka()? {
+                return Ok(None);
             }
             let host = remote.run(Survey, TIMEOUT)?;
             for node in &host.nodes {
                 let sizes = node.files.values().map(|content| content.0.len());
                 require_bounded(sizes).with_context(|| format!("node {}", node.id))?;
             }
-            Ok(host)
+            Ok(Some(host))
         });
-        let results = results
-            .into_iter()
-            .map(|it| it.map_err(|error| error_message(&error)));
-        self.hosts.extend(new.into_iter().zip(results));
+        for (remote, result) in new.into_iter().zip(results) {
+            if matches!(result, Ok(None)) {
+                self.refused.insert(remote.clone());
+            }
+            let host = result.and_then(|host| host.context("it runs neither Kafka nor ZooKeeper"));
+            self.hosts
+                .insert(remote, host.map_err(|error| error_message(&error)));
+        }
     }
 
     /// Adds the nodes that `is_member` selects, unless they contradict each other or those that were added before.
     pub(super) fn add(&mut self, is_member: impl Fn(&Remote, &SurveyedNode) -> bool) -> anyhow::Result<()> {
-        let Fleet {
-            controllers, adopted, ..
-        } = &self.fleet;
-        let is_generated = |id| controllers.contains_key(&id) && !adopted.contains_key(&id);
+        // The process of a controller runs on its host, so no other host may report it.
+        let is_in_place = |remote: &Remote, node: &SurveyedNode| match self.fleet.controllers.get(&node.id) {
+            None => true,
+            Some(place) => {
+                let is_its_host = place.remote == *remote || has_unit(&self.known, remote, node);
+                is_its_host && !node.is_broker && self.fleet.adopted.contains_key(&node.id)
+            }
+        };
         let is_added = |remote: &Remote, node: &SurveyedNode| {
             let mut added = self
                 .fleet
@@ -324,7 +364,7 @@ impl Discovery {
             added.any(|(_, host)| host.remote == *remote && host.process.unit.name == node.broker.unit.name)
         };
         let members = found(&self.hosts).filter(|(remote, node)| {
-            !is_generated(node.id) && (is_member(remote, node) || is_added(remote, node))
+            is_in_place(remote, node) && (is_member(remote, node) || is_added(remote, node))
         });
         let members = members.sorted_by_key(|(_, node)| node.id).collect_vec();
         let mut nodes = Vec::new();
@@ -389,6 +429,7 @@ impl Discovery {
             }),
             settings: node.settings(),
             is_known: self.is_known(remote, node),
+            is_elsewhere: false,
         }
     }
 
@@ -415,7 +456,9 @@ impl Discovery {
                 .all(|it| !it.is_broker)
                 .then(|| format!("{}: no broker is running", remote.name)),
         });
-        lines.map(|line| format!("\n{line}")).collect()
+        lines
+            .map(|line| format!("\n{}", line.split_whitespace().join(" ")))
+            .collect()
     }
 }
 
@@ -435,10 +478,14 @@ fn has_unit(units: &BTreeMap<NodeId, (Remote, String)>, remote: &Remote, node: &
         .is_some_and(|(known, unit)| known == remote && *unit == node.broker.unit.name)
 }
 
+/// Returns true if a destination of `ssh`, or a name in the inventory, is that of `host`.
+fn has_name(destination: &str, host: &str) -> bool {
+    destination.rsplit('@').next() == Some(host)
+}
+
 /// Returns true if a host has a name or an address.
 fn has_address(remote: &Remote, host: &str) -> bool {
-    remote.name.rsplit('@').next() == Some(host)
-        || matches!(remote.run(Locate(host.to_owned()), TIMEOUT), Ok(true))
+    has_name(&remote.name, host) || matches!(remote.run(Locate(host.to_owned()), TIMEOUT), Ok(true))
 }
 
 /// Returns true unless a node has another cluster id. Old releases store none.

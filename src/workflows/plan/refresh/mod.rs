@@ -142,7 +142,7 @@ pub(crate) fn refresh_plan(
         ..plan.clone()
     };
     let clients = Clients::load(&plan)?.update(&unwritten, &position, &request.clients)?;
-    hosts.place(&new.manifest)?;
+    hosts.place(&new.manifest, !request.controllers.is_empty())?;
     result.previous = commit::commit(&plan, &old, &new, cluster)?;
     clients.save(&plan)?;
 

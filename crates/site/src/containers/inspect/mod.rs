@@ -148,6 +148,7 @@ impl Inspected {
             service: None,
             settings: references::resolve(&settings, &self.broker.environment, &files.collect()),
             is_known: self.broker.origin.is_generated,
+            is_elsewhere: false,
         }
     }
 }
