@@ -136,6 +136,14 @@ impl Claim {
         self
     }
 
+    /// Reports that the plan has this broker in the container `name`.
+    pub fn moved_from(&self, name: &str) -> Finding {
+        Code::NodeNotConfirmed.at(
+            format!("broker {}", self.id),
+            format!("{self} has replaced the one in {name}"),
+        )
+    }
+
     fn user(&self) -> Option<&str> {
         Some(&self.service.as_ref()?.user)
     }

@@ -1,6 +1,6 @@
 //! The inputs of `plan` and of `plan --refresh` that come from running containers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
@@ -219,18 +219,28 @@ pub(super) fn refresh(
         let mut files = deployment.brokers.values().flat_map(|it| it.files.values());
         !files.any(|file| file.content == own)
     });
-    let known = Vec::from_iter(deployment.brokers.values().map(|broker| broker.name.clone()));
+    let known = BTreeMap::from_iter(
+        deployment
+            .brokers
+            .iter()
+            .map(|(id, broker)| (*id, broker.name.clone())),
+    );
     let (directory, inspected) = (plan.containers(), add_brokers(&mut deployment)?);
+    let is_known = |found: &&Inspected| known.get(&found.id) == Some(&found.broker.name);
     let claims = inspected
         .iter()
-        .map(|found| found.claim().known_if(known.contains(&found.broker.name)));
-    identity::require_accepted(
-        identity::contradiction(&claims.collect_vec()).as_slice(),
-        accepted,
-    )?;
+        .map(|found| found.claim().known_if(is_known(&found)));
+    let mut doubts = Vec::from_iter(identity::contradiction(&claims.collect_vec()));
+    for found in inspected.iter().filter(|found| !is_known(found)) {
+        doubts.extend(known.get(&found.id).map(|name| found.claim().moved_from(name)));
+    }
+    identity::require_accepted(&doubts, accepted)?;
     let has_changed = deployment.save(&directory, &inspected)?;
     if !is_explicit
-        && let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))
+        && let Some(file) = inspected
+            .iter()
+            .find(is_known)
+            .and_then(|found| jaas_of(&directory, found))
         && has_zookeeper_credentials(&file)?
     {
         let content = fs::read(&file).map_err(FileError::at(&file, "read"))?;
@@ -239,7 +249,7 @@ pub(super) fn refresh(
     Ok(has_changed)
 }
 
-/// Removes the brokers that a refreshed plan no longer has from its deployment.
+/// Removes the brokers that a plan lacks from its deployment: those that were removed, or are not registered.
 pub(super) fn forget_removed(plan: &Plan) -> anyhow::Result<()> {
     if let Some(mut deployment) = Deployment::load(plan)? {
         deployment

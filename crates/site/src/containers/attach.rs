@@ -42,7 +42,10 @@ pub fn attach(plan: &mut Plan) -> anyhow::Result<Gateway> {
         return Ok(Gateway::default());
     };
     let gateway = deployment.gateway(&plan.containers(), plan.manifest.release)?;
-    plan.view = deployment.view(&plan.containers(), plan.operator_files()?, &gateway);
+    let view = deployment.view(&plan.containers(), plan.operator_files()?, &gateway);
+    // During a refresh, the deployment can have a container whose registration is not checked yet.
+    let first = plan.manifest.brokers().find_map(|broker| view.of_node(broker.id));
+    plan.view = first.unwrap_or(view);
     Ok(gateway)
 }
 

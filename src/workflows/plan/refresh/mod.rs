@@ -64,8 +64,24 @@ pub(crate) fn refresh_plan(
     let unlocked = Plan::load_for_refresh(directory)?;
     let journal = Journal::open(&unlocked)?;
     commit::complete(&unlocked)?;
-    let mut plan = Plan::load(directory)?;
+    let plan = Plan::load(directory)?;
     let position = position(&plan.manifest, journal.entries())?;
+    let result = refresh(request, plan, position, processes);
+    // After an interrupted commit, the next refresh completes the manifest.
+    if let Ok(unchanged) = Plan::load(directory)
+        && !result.as_ref().is_ok_and(|refreshed| !refreshed.is_rejected)
+    {
+        containers::forget_removed(&unchanged)?;
+    }
+    result
+}
+
+fn refresh(
+    request: &RefreshRequest,
+    mut plan: Plan,
+    position: Position,
+    processes: ProcessReader<'_>,
+) -> anyhow::Result<Refreshed> {
     ensure!(
         request.images.is_empty() || !position.is_in_hand_over() || position.is_at_hand_over,
         "the image cannot change during the hand-over; first complete `kraft-bridge apply PLAN`, if necessary with \
@@ -146,7 +162,7 @@ pub(crate) fn refresh_plan(
     result.previous = commit::commit(&plan, &old, &new, cluster)?;
     clients.save(&plan)?;
 
-    plan.manifest = Plan::load(directory)?.manifest;
+    plan.manifest = Plan::load(&plan.path)?.manifest;
     containers::forget_removed(&plan)?;
     result.has_new_hosts = hosts.save(&plan)?;
     result.describe(
