@@ -4,8 +4,9 @@ use std::env;
 use std::path::Path;
 
 use itertools::Itertools;
-use kraft_bridge_config::View;
 use kraft_bridge_config::keys::CONFIG_PROVIDERS;
+use kraft_bridge_config::providers::has_reference;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_node::kafka::references::relocate;
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::properties::list_elements;
@@ -62,9 +63,23 @@ pub(super) fn relocate_settings(settings: &mut Settings, view: &View) {
     }
 }
 
+/// Like [`relocate_settings`], for the dynamic configs of the broker with this `file`. Also resolves their references.
+pub(super) fn relocate_dynamic(configs: &mut Settings, file: &Properties) {
+    let view = file.view();
+    if view.is_local() {
+        return;
+    }
+    let entries = configs.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+    let resolved = file.with_overrides(entries).resolved(view);
+    for (key, value) in configs.iter_mut().filter(|(_, value)| has_reference(value)) {
+        *value = resolved.get(key).unwrap_or(value).to_owned();
+    }
+    relocate_settings(configs, view);
+}
+
 /// Replaces each word that names a copy, or a file of this host. Any other that looks like a path may be a password.
 pub(super) fn relocate_words(value: &str, view: &View) -> String {
-    relocate(value, |path| {
+    relocate(&value.replace("file://localhost/", "file:/"), |path| {
         let file = view.file(path);
         let copy = file.location().filter(|copy| copy.is_file() || path.is_file());
         copy.map(Path::to_owned)
@@ -150,6 +165,16 @@ mod tests {
         ];
         assert_eq!(file.values().collect_vec(), expected);
         assert!(class_path(&view).starts_with("/copies/opt/a/*:/copies/b.jar"));
+    }
+
+    #[test]
+    fn dynamic_reference_is_resolved_in_the_nodes_variables() {
+        let text =
+            format!("config.providers=e\nconfig.providers.e.class={LOCAL_PROVIDERS}EnvVarConfigProvider");
+        let file = Properties::decode("file".as_ref(), text.as_bytes()).unwrap();
+        let mut configs = settings(&[("a", "${e:THREADS}"), ("b", "${e:PATH}")]);
+        relocate_dynamic(&mut configs, &file.resolved(&view("THREADS", "4")));
+        assert_eq!(configs.values().collect_vec(), ["4", "${e:PATH}"]);
     }
 
     #[test]

@@ -25,6 +25,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::process::Command;
 
 use anyhow::{Context, bail};
+use kraft_bridge_config::keys::JAAS_FILE;
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_observe::source::{CapturedCluster, Source};
 use kraft_bridge_plan::{Method, Plan};
@@ -70,13 +71,21 @@ pub fn rehearse(
     let scratch = Scratch::create(&plan.path)?;
     let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;
     let sandbox = sandbox.with_local_name(&local_name()?);
-    let options = sandbox.jvm_options(&plan.view, trusts_plugins, &mut omitted);
+    let mut options = sandbox.jvm_options(&plan.view, trusts_plugins, &mut omitted);
     let mut nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
     if !plan.view.is_local() {
         let files = nodes.iter_mut().map(|node| &mut node.settings);
         files
             .chain(captured.cluster.broker_configs.values_mut())
             .for_each(copies::remove_local_providers);
+        if let Some(file) = plan.view.jaas_file().filter(|file| !file.lacks_copy()) {
+            let text = sandbox.jaas_file(&String::from_utf8_lossy(&file.read()?), &plan.view, &mut omitted);
+            // The last occurrence of a property applies.
+            options.push(format!(
+                "-D{JAAS_FILE}={}",
+                scratch.write("jaas.conf", text)?.display()
+            ));
+        }
     }
     sandbox.guard(&nodes, &captured.cluster, &options)?;
     write_nodes(plan, &scratch, &nodes, &captured)?;

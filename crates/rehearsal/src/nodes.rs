@@ -14,7 +14,7 @@ use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
-use crate::copies::relocate_settings;
+use crate::copies::{relocate_dynamic, relocate_settings};
 
 /// Up to this many brokers, all are started.
 const SMALL_CLUSTER: usize = 3;
@@ -146,15 +146,19 @@ pub(super) fn settings(properties: &Properties) -> Settings {
 ///
 /// Fails if a file is unreadable or invalid.
 pub(super) fn load(plan: &Plan, cluster: &mut LegacyCluster) -> anyhow::Result<Vec<PlannedNode>> {
-    if let Some(defaults) = cluster.broker_configs.get_mut(&None) {
-        relocate_settings(defaults, &plan.view);
+    if let Some((defaults, first)) = cluster
+        .broker_configs
+        .get_mut(&None)
+        .zip(plan.manifest.brokers().next())
+    {
+        relocate_dynamic(defaults, &plan.load_config(first, Stage::Final)?);
     }
     let nodes = plan.manifest.nodes.iter().map(|node| {
         let file = plan.load_config(node, Stage::Final)?;
         let mut values = settings(&file);
         relocate_settings(&mut values, file.view());
         if let Some(own) = cluster.broker_configs.get_mut(&Some(node.id)) {
-            relocate_settings(own, file.view());
+            relocate_dynamic(own, &file);
         }
         let moved = values.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let scopes = [None, Some(node.id)]

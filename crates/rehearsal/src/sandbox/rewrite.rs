@@ -7,7 +7,7 @@ use itertools::Itertools;
 use kraft_bridge_config::View;
 use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS,
-    KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
+    KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, SASL_JAAS_CONFIG,
 };
 use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -122,6 +122,15 @@ impl Sandbox {
             ));
         }
         options
+    }
+
+    /// Returns the text of a node's JAAS file with the paths of the copies, and without the addresses of other systems.
+    pub(crate) fn jaas_file(&self, text: &str, view: &View, omitted: &mut BTreeSet<String>) -> String {
+        let mut text = copies::relocate_words(text, view);
+        if redirect(SASL_JAAS_CONFIG, &mut text, &self.names) {
+            omitted.insert("the address in the JAAS file, which was made unreachable".to_owned());
+        }
+        text
     }
 
     /// Removes or redirects the settings that name other systems or production directories.

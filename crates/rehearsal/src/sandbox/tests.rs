@@ -260,6 +260,18 @@ fn only_allowed_options_of_kafka_opts_are_passed_on() {
 }
 
 #[test]
+fn jaas_file_of_a_node_names_only_copies_and_no_other_system() {
+    let text =
+        r#"KafkaServer { a.B required file="file://localhost/etc/passwd" url="https://192.0.2.1/a"; };"#;
+    let view = crate::copies::testing::view("KAFKA_OPTS", "");
+    let text = sandbox(&nodes("")).jaas_file(text, &view, &mut BTreeSet::new());
+    assert!(
+        text.contains("file:/copies/etc/passwd") && !text.contains("192.0.2.1"),
+        "{text}"
+    );
+}
+
+#[test]
 fn guard_rejects_what_the_rewriting_missed() {
     let nodes = nodes("");
     let (sandbox, empty) = (sandbox(&nodes), LegacyCluster::default());
