@@ -11,6 +11,7 @@ use itertools::Itertools;
 use kraft_bridge_files::user::User;
 
 use super::environment::starts_with_any;
+use super::ledger::Ledger;
 use super::model::{Broker, Definition, Software};
 use crate::kafka::jvm::HEAP_OPTIONS;
 
@@ -41,8 +42,13 @@ const DEFAULT: &str = "/usr/bin/java";
 
 /// Returns the path of `java` for a node: the broker's own if it is recent enough, or else the oldest that is. A
 /// broker on another host can only prefer one of the runtimes that root has installed here.
-pub(super) fn choose(definition: &Definition) -> anyhow::Result<PathBuf> {
-    let own = definition.is_beside_broker().then(|| own(&definition.broker));
+pub(super) fn choose(definition: &Definition, ledger: &Ledger) -> anyhow::Result<PathBuf> {
+    // A controller that version 0.3.0 has started here keeps its runtime.
+    let has_run = |java: &PathBuf| {
+        let home = java.ancestors().nth(2).filter(|_| java.ends_with("bin/java"));
+        home.is_some_and(|home| ledger.has_generated(&definition.unit, "JAVA_HOME", &home.to_string_lossy()))
+    };
+    let own = Some(own(&definition.broker)).filter(|java| definition.is_beside_broker() || has_run(java));
     let required = match &definition.software {
         Software::Release(archive) if archive.version().0 >= 4 => 17,
         Software::Release(_) => 8,

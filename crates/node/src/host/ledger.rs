@@ -181,6 +181,12 @@ impl Ledger {
             .collect())
     }
 
+    /// Returns true if a start of a unit was given this value of a variable.
+    pub(super) fn has_generated(&self, unit: &str, name: &str, value: &str) -> bool {
+        let entry = self.units.get(unit);
+        entry.is_some_and(|entry| entry.variables.contains(&(name.to_owned(), value.to_owned())))
+    }
+
     /// Notes generated variables before they are written.
     pub(super) fn add_variables(&mut self, unit: &str, variables: Variables) {
         self.units

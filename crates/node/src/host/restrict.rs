@@ -57,6 +57,7 @@ impl Broker {
             account: self.account.clone(),
             options: environment::options(&variables).map(str::to_owned).collect(),
             variables,
+            launcher: self.launcher.clone(),
             runtime: self.runtime.clone(),
             start_script: self.start_script.clone(),
             file_limit: self.file_limit,

@@ -69,7 +69,7 @@ impl Resolved {
         let has_same_overrides = current.broker.overrides.is_empty()
             || current.broker.unit.variables == definition.broker.unit.variables;
         let definition = &current;
-        let java = java::choose(definition)?;
+        let java = java::choose(definition, ledger)?;
         let is_other_java = definition.controller().is_some() || java != java::own(&definition.broker);
         let generated = render::variables(definition, &java, is_other_java);
         let mut variables = generated.clone();

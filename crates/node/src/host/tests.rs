@@ -263,9 +263,18 @@ fn controller_on_another_host_does_not_run_the_brokers_launcher() {
     let mut broker = broker(&[], &[], "");
     (broker.broker.launcher, broker.broker.runtime) = (launcher.clone(), launcher.clone());
 
-    let chosen = [None, Some(&[][..])].map(|copies| java::choose(&controller(broker.clone(), copies)).ok());
+    let mut ledger = Ledger::default();
+    let is_chosen = |copies, ledger: &Ledger| {
+        java::choose(&controller(broker.clone(), copies), ledger).is_ok_and(|java| java == launcher)
+    };
 
-    assert_eq!(chosen.map(|java| java == Some(launcher.clone())), [true, false]);
+    assert!(is_chosen(None, &ledger) && !is_chosen(Some(&[]), &ledger));
+
+    ledger.add_variables(
+        "kafka-controller.service",
+        variables(&[("JAVA_HOME", home.path().to_str().unwrap())]),
+    );
+    assert!(is_chosen(Some(&[]), &ledger));
 }
 
 #[test]
