@@ -11,7 +11,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::env;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use kraft_bridge_protocol::{NodeId, Secret};
 use kraft_bridge_tunnel::Route;
@@ -19,6 +19,9 @@ use kraft_bridge_tunnel::Route;
 pub use self::file_ref::{FileRef, below};
 pub use self::operator::OperatorFiles;
 use crate::keys::JAAS_FILE;
+
+/// See [`View::set_service_variables`].
+static SERVICE_VARIABLES: OnceLock<BTreeMap<String, String>> = OnceLock::new();
 
 /// This host, or a node as seen from it. Everything that is decoded from a file keeps the file's view.
 ///
@@ -86,6 +89,12 @@ impl View {
         }
     }
 
+    /// Adds variables to [`View::LOCAL`] for the rest of this process. A task runs on its node, but outside the service
+    /// that has them. Only the first call has an effect.
+    pub fn set_service_variables(variables: BTreeMap<String, String>) {
+        SERVICE_VARIABLES.get_or_init(|| variables);
+    }
+
     /// Creates a view without files and variables, in which every connection fails.
     pub fn disconnected() -> View {
         View {
@@ -128,7 +137,10 @@ impl View {
         let of_node = || self.node.as_ref()?.variables.0.get(name).cloned();
         match self.scope {
             Scope::Node | Scope::Client => of_node(),
-            Scope::Operator => env::var(name).ok(),
+            Scope::Operator => {
+                let of_service = SERVICE_VARIABLES.get().and_then(|variables| variables.get(name));
+                of_service.cloned().or_else(|| env::var(name).ok())
+            }
             Scope::NodeThenOperator => of_node().or_else(|| env::var(name).ok()),
         }
     }

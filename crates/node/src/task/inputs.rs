@@ -9,10 +9,13 @@ use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
-use kraft_bridge_migration::secrets::is_secret_config;
+use kraft_bridge_migration::secrets::{is_secret_config, is_shown};
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
-use kraft_bridge_protocol::properties::escape;
+use kraft_bridge_protocol::properties::{self, escape};
+
+use crate::kafka::references::{ValueSource, references};
+use crate::kafka::variables::Variables;
 
 /// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
 const REQUIRED_KEYS: [&str; 4] = [
@@ -59,6 +62,27 @@ pub(super) fn collect(
         }
     }
     Ok(files)
+}
+
+/// Returns the variables of a node's service with systemd that the `files` of a request refer to. It omits secrets,
+/// which the operator may have changed since the plan has read them.
+pub(super) fn variables(plan: &Plan, node: &Node, files: &BTreeMap<PathBuf, Vec<u8>>) -> Variables {
+    if !plan.has_hosts() {
+        return Variables::new();
+    }
+    let configs = files
+        .iter()
+        .filter(|(path, _)| path.extension() == Some("properties".as_ref()));
+    let (view, mut variables) = (plan.view_of(node), Variables::new());
+    for mut settings in configs.flat_map(|(_, content)| properties::decode(content)) {
+        settings.retain(|key, _| is_shown(key, "") || key.starts_with(CONFIG_PROVIDERS));
+        for (_, source) in references(&settings) {
+            if let ValueSource::Variable(name) = source {
+                variables.extend(view.variable(name).map(|value| (name.to_owned(), value)));
+            }
+        }
+    }
+    variables
 }
 
 /// Returns the files of all controllers if the metadata log lists the voters.

@@ -70,6 +70,9 @@ pub struct Request<T = Value> {
     manifest: Manifest,
     /// Files of the plan in base64, by relative path.
     files: BTreeMap<PathBuf, String>,
+    /// The variables of the node's service that those files refer to.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    variables: BTreeMap<String, String>,
 }
 
 /// The result of a task.
@@ -114,6 +117,7 @@ impl<T: NodeTask> Request<T> {
             let content = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
             contents.insert(path, content);
         }
+        let variables = inputs::variables(plan, node, &contents);
         let mut files = BTreeMap::new();
         for (path, content) in contents {
             files.insert(
@@ -130,6 +134,7 @@ impl<T: NodeTask> Request<T> {
             plan: plan.path.clone(),
             manifest: plan.manifest.clone(),
             files,
+            variables,
         })
     }
 }
@@ -149,6 +154,7 @@ impl Request {
         );
         let node = self.manifest.node(self.node).cloned();
         let node = node.with_context(|| format!("the request's plan has no node {}", self.node))?;
+        View::set_service_variables(self.variables.clone());
         self.become_owner(&node)?;
         kraft_bridge_admin::runtime()?.block_on(async {
             let interrupted = interruption()?;

@@ -139,6 +139,8 @@ fn controllers_host_chooses_its_own_account_and_java() {
         "printf {KEY_PASSWORD} | install -o kafka -m 600 /dev/stdin /etc/kafka/key
         sed -i '/^ExecStart=/i Environment=STORE_PASSWORD={STORE_PASSWORD}' /etc/systemd/system/kafka.service
         sed -i 's|{KEY_PASSWORD}|${{dir:/etc/kafka:key}}|; s|{STORE_PASSWORD}|${{env:STORE_PASSWORD}}|' {CONFIG}
+        sed -i \"/^ExecStart=/i Environment=ENSEMBLE=$(sed -n s/^zookeeper.connect=//p {CONFIG})\" /etc/systemd/system/kafka.service
+        sed -i 's|^zookeeper.connect=.*|zookeeper.connect=${{env:ENSEMBLE}}|' {CONFIG}
         echo '{PROVIDERS}' >>{CONFIG}"
     );
     cluster.run(BROKERS, &(secrets + CUSTOMIZE));
