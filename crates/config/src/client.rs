@@ -18,7 +18,6 @@ use crate::kerberos::{self, KerberosCredentials};
 use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::oauth::{self, OAuthCredentials};
-use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ClientTls, ConfigError, Properties, SaslMechanism, View};
 
 /// Unsupported SASL keys, each with its error message.
@@ -267,9 +266,10 @@ fn password_credentials(
         ));
     }
     let option = |key: &str| match module.options.get(key) {
-        Some(value) if properties.is_unresolved(value) => {
-            Err(invalid(format!("{key}: {UNRESOLVED_REFERENCE}")))
-        }
+        Some(value) if properties.is_unresolved(value) => Err(invalid(format!(
+            "{key}: {}",
+            properties.unresolved_problem(SASL_JAAS_CONFIG)
+        ))),
         Some(value) => Ok(value.clone()),
         None => Err(invalid(format!("the {key} option is missing"))),
     };

@@ -14,10 +14,8 @@ use kraft_bridge_protocol::properties::PropertiesError;
 use crate::keys::{CONFIG_PROVIDERS, listener_prefix};
 use crate::{ConfigError, SaslMechanism, View, environment, providers};
 
-/// Error message for a value for which [`Properties::is_unresolved`] is true.
-pub(super) const UNRESOLVED_REFERENCE: &str = "kraft-bridge cannot resolve this config provider reference; export its variable or copy its file \
-     to this host, unless the configuration was read from a node. If it was, or the provider is a custom class, or the \
-     value differs between hosts, set the value directly";
+/// The start of the error message for a value for which [`Properties::is_unresolved`] is true.
+const UNRESOLVED_REFERENCE: &str = "kraft-bridge cannot resolve this config provider reference";
 
 /// Trims like Java's `String.trim`, which removes fewer characters than [`str::trim`].
 fn trimmed(value: &str) -> &str {
@@ -201,7 +199,7 @@ impl Properties {
     /// [`ConfigError::Invalid`] if the value contains an unresolved `${provider:…}` reference.
     pub fn string(&self, key: &'static str) -> Result<Option<&str>, ConfigError> {
         match self.non_empty(key) {
-            Some(value) if self.is_unresolved(value) => Err(self.invalid(key, UNRESOLVED_REFERENCE)),
+            Some(value) if self.is_unresolved(value) => Err(self.invalid(key, self.unresolved_problem(key))),
             value => Ok(value),
         }
     }
@@ -209,6 +207,18 @@ impl Properties {
     /// Returns whether a value contains a reference that no config provider resolved.
     pub fn is_unresolved(&self, value: &str) -> bool {
         value.contains("${") && self.get(CONFIG_PROVIDERS).is_some()
+    }
+
+    /// Returns the problem and the fix for an unresolved reference in the value of `key`.
+    pub(crate) fn unresolved_problem(&self, key: &str) -> String {
+        let fix = if self.view_of(key).is_local() {
+            "export its variable or copy its file to this host. If the provider is a custom class, or the value \
+             differs between hosts, set the value directly"
+        } else {
+            "the running node lacks its variable or its file, and those of this host are never used. Provide it \
+             on the node, and plan or refresh again. If the provider is a custom class, set the value directly"
+        };
+        format!("{UNRESOLVED_REFERENCE}; {fix}")
     }
 
     /// Returns whether an error in this file is about a value with an unresolved reference.
@@ -242,7 +252,7 @@ impl Properties {
             prefix,
             ..self.clone()
         }
-        .invalid_secret(end, UNRESOLVED_REFERENCE))
+        .invalid_secret(end, self.unresolved_problem(end)))
     }
 
     /// Parses the value of a key.

@@ -122,7 +122,8 @@ pub fn require_accepted(findings: &[Finding], accepted: &[Acceptance]) -> anyhow
     let problems = problems.collect_vec().join("\n");
     ensure!(
         problems.is_empty(),
-        "{problems}\n{}",
+        "a process may not be a node of the cluster [{}]\n{problems}\n{}",
+        Code::NodeNotConfirmed,
         Code::NodeNotConfirmed.info().fix
     );
     Ok(())

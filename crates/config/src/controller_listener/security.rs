@@ -13,7 +13,6 @@ use crate::jaas::parse_login_module;
 use crate::keys::{SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SSL_CLIENT_AUTH, SSL_KEYSTORE_LOCATION};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
-use crate::properties::UNRESOLVED_REFERENCE;
 use crate::ssl::{key_store, trust_store};
 use crate::{ConfigError, Properties, SaslMechanism, kerberos, oauth};
 
@@ -236,7 +235,10 @@ fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String
             continue;
         };
         if properties.is_unresolved(&password) {
-            return Err(invalid(format!("{option}: {UNRESOLVED_REFERENCE}")));
+            return Err(invalid(format!(
+                "{option}: {}",
+                properties.unresolved_problem(SASL_JAAS_CONFIG)
+            )));
         }
         users.insert(user.to_owned(), Secret(password));
     }

@@ -22,7 +22,6 @@ pub use rules::{PrincipalRules, RuleError};
 
 use crate::jaas::{LoginModule, Section, parse_login_module, read_section};
 use crate::keys::{JAAS_FILE, SASL_JAAS_CONFIG, SASL_MECHANISM, jaas_key};
-use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism, View};
 
 /// Time to wait for a ticket. The Kerberos library itself waits much longer for a KDC that does not respond.
@@ -117,7 +116,9 @@ fn login(
     let key = format!("{}: {key}", properties.path().display());
     let view = properties.view_of(SASL_JAAS_CONFIG).clone();
     let (origin, view, module) = match inline.filter(|text| !text.is_empty()) {
-        Some(text) if properties.is_unresolved(text) => (key, view, Err(UNRESOLVED_REFERENCE.to_owned())),
+        Some(text) if properties.is_unresolved(text) => {
+            (key, view, Err(properties.unresolved_problem(SASL_JAAS_CONFIG)))
+        }
         Some(text) => (key, view, parse_login_module(text, SaslMechanism::Gssapi)),
         None => match static_module(properties, listener) {
             Ok((origin, view, module)) => (origin, view, Ok(module)),

@@ -8,7 +8,6 @@ use kraft_bridge_protocol::Secret;
 use super::endpoint::EndpointKeys;
 use super::{LOGIN, OAuthEndpoint, OAuthLocation, TOKEN_URL, is_unset_or, jaas_options};
 use crate::keys::SASL_JAAS_CONFIG;
-use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties};
 
 const ENDPOINT: EndpointKeys = EndpointKeys {
@@ -191,7 +190,7 @@ fn reject_other_grants(properties: &Properties) -> Result<(), ConfigError> {
 fn grant(properties: &Properties, options: &Properties) -> Result<ClientCredentialsGrant, ConfigError> {
     let optional = |key, option| match properties.non_empty(key) {
         Some(value) if properties.is_unresolved(value) => {
-            Err(properties.invalid_secret(key, UNRESOLVED_REFERENCE))
+            Err(properties.invalid_secret(key, properties.unresolved_problem(key)))
         }
         Some(value) => Ok(Some(value.to_owned())),
         None => Ok(options.string(option)?.map(str::to_owned)),

@@ -23,7 +23,6 @@ pub use listener::{ExpectedClaims, OAuthValidation};
 
 use crate::jaas::parse_login_module;
 use crate::keys::SASL_JAAS_CONFIG;
-use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism};
 
 /// The package of Kafka's built-in classes.
@@ -97,7 +96,10 @@ fn jaas_options(properties: &Properties) -> Result<Properties, ConfigError> {
         .map_err(invalid)?
         .options;
     match options.iter().find(|(_, value)| properties.is_unresolved(value)) {
-        Some((option, _)) => Err(invalid(format!("{option}: {UNRESOLVED_REFERENCE}"))),
+        Some((option, _)) => Err(invalid(format!(
+            "{option}: {}",
+            properties.unresolved_problem(SASL_JAAS_CONFIG)
+        ))),
         None => Ok(properties.nested(SASL_JAAS_CONFIG, options)),
     }
 }

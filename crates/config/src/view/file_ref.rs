@@ -53,8 +53,8 @@ impl FileRef {
         let missing = |problem: String| Err(io::Error::new(io::ErrorKind::NotFound, problem));
         let opened = match self.location() {
             Some(path) if self.lacks_copy() => missing(format!(
-                "the plan has no copy of this file of a node; run `kraft-bridge plan --refresh` if the node has it \
-                 now, or else copy it to {}",
+                "the plan has no copy of this file; if it is on the node, run `kraft-bridge plan --refresh`. If it is \
+                 on this host, copy it to {}",
                 path.display()
             )),
             Some(path) => File::open(path),

@@ -23,8 +23,10 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
     CodeFromBroker = "code-from-broker", Blocker(ByCode),
         summary: "a broker has plugins, agents or JVM options that a controller outside its host or container does not get",
         impact: "they can run any code, so a compromised broker would compromise the controller",
-        fix: "if you trust that broker, accept this code to give them to the controller. Otherwise, place the controller \
-            on a broker's host with --controller, or let it run without an agent or option";
+        fix: "none if the controller can run without them. If you trust that broker, give them to the controller with \
+            `kraft-bridge plan --refresh PLAN --accept code-from-broker`. Otherwise, place the controller on a broker's host \
+            with --controller",
+        note: "it is a blocker only if the controller's settings need a plugin or a variable, and otherwise a warning";
     JarsNotMigrated = "jars-not-migrated", Warning,
         summary: "a broker's installation has jars that are not part of Apache Kafka, and that its settings do not name",
         impact: "the new release gets only the jars with a class that the settings name, so a plugin may lack a library",

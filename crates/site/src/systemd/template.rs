@@ -1,5 +1,6 @@
 //! Decides which parts of a broker's process a node gets.
 
+use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_node::host::Broker;
@@ -7,7 +8,6 @@ use kraft_bridge_node::kafka::Settings;
 use kraft_bridge_node::kafka::classes::required_classes;
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::short_list;
 
 use super::Fleet;
 
@@ -72,7 +72,7 @@ impl Fleet {
             }
             .extend(plugins);
         }
-        let (is_required, parts) = (!required.is_empty(), short_list(required.iter().chain(&omitted)));
+        let (is_required, parts) = (!required.is_empty(), required.iter().chain(&omitted).join(", "));
         let finding = |verb: &str| {
             let problem = format!("controller {} {verb} {parts} of broker {id}", node.id);
             Code::CodeFromBroker.at(node.host.to_string(), problem)

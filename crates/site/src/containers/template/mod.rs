@@ -14,7 +14,6 @@ use kraft_bridge_node::kafka::allowed::{is_plain_option, is_reserved_variable};
 use kraft_bridge_node::kafka::jvm::DEFAULT_JMX;
 use kraft_bridge_node::kafka::variables::{JMX_PORT, RMI_HOST};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_terminal::error_message;
 use serde::{Deserialize, Serialize};
 
@@ -130,10 +129,10 @@ impl<'a> Cluster<'a> {
             (true, false) => Severity::Warning,
             (false, _) => Severity::Blocker,
         };
-        let names = short_list(required.into_iter().chain(optional).collect_vec());
+        let names = required.into_iter().chain(optional).join(", ");
         let problem = format!("neither its definition nor its image confirms {names}");
         let fix = "set them in the broker's definition, put their files on a volume, and run `kraft-bridge plan \
-            --refresh PLAN`. If you trust that broker, accept this code to give them to the controllers";
+            --refresh PLAN`. If you trust that broker, add `--accept code-from-broker` to give them to the controllers";
         Some(
             Code::CodeFromBroker
                 .at(&broker.name, problem)
