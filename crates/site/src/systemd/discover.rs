@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_diagnostics::{Acceptance, Finding};
@@ -14,9 +14,10 @@ use kraft_bridge_protocol::{NodeId, properties};
 use kraft_bridge_terminal::error_message;
 use serde::{Deserialize, Serialize};
 
+use super::members::has_unit;
 use super::{Fleet, config_of};
 use crate::files::update;
-use crate::identity::{self, Claim, Registrations, Service};
+use crate::identity::{self, Registrations};
 use crate::process::concurrently;
 use crate::remote::{Remote, TIMEOUT, list_hosts};
 
@@ -52,18 +53,18 @@ impl Access {
 pub struct Discovery {
     /// The hosts that were found so far.
     pub fleet: Fleet,
-    directory: PathBuf,
+    pub(super) directory: PathBuf,
     /// The hosts that were contacted, each with its state or the reason why that is unknown.
     pub(super) hosts: BTreeMap<Remote, Result<Surveyed, String>>,
     /// The nodes that were found running.
-    running: BTreeSet<NodeId>,
+    pub(super) running: BTreeSet<NodeId>,
     /// The [`cluster_of`] the named brokers.
     cluster: Option<String>,
     /// The host and the unit of each node that the fleet had at the beginning.
-    known: BTreeMap<NodeId, (Remote, String)>,
+    pub(super) known: BTreeMap<NodeId, (Remote, String)>,
     /// The hosts that a node has named, but that run neither Kafka nor ZooKeeper.
     refused: BTreeSet<Remote>,
-    accepted: Vec<Acceptance>,
+    pub(super) accepted: Vec<Acceptance>,
     /// The doubts about nodes that the operator has accepted.
     pub findings: Vec<Finding>,
 }
@@ -206,6 +207,8 @@ impl Discovery {
                 .get(&claim.id)
                 .is_some_and(|host| !has_name(&claim.host, host));
         }
+        // Two processes with one id are the clearer error.
+        self.members(is_member)?;
         self.require_accepted(identity::unregistered(&claims, ports))?;
         self.add(is_member)?;
         let missing = registered
@@ -346,98 +349,6 @@ impl Discovery {
         }
     }
 
-    /// Adds the nodes that `is_member` selects, unless they contradict each other or those that were added before.
-    pub(super) fn add(&mut self, is_member: impl Fn(&Remote, &SurveyedNode) -> bool) -> anyhow::Result<()> {
-        // The process of a controller runs on its host, so no other host may report it.
-        let is_in_place = |remote: &Remote, node: &SurveyedNode| match self.fleet.controllers.get(&node.id) {
-            None => true,
-            Some(place) => {
-                let is_its_host = place.remote == *remote || has_unit(&self.known, remote, node);
-                is_its_host && !node.is_broker && self.fleet.adopted.contains_key(&node.id)
-            }
-        };
-        let is_added = |remote: &Remote, node: &SurveyedNode| {
-            let mut added = self
-                .fleet
-                .surveyed()
-                .filter(|(id, _)| **id == node.id && self.running.contains(id));
-            added.any(|(_, host)| host.remote == *remote && host.process.unit.name == node.broker.unit.name)
-        };
-        let members = found(&self.hosts).filter(|(remote, node)| {
-            is_in_place(remote, node) && (is_member(remote, node) || is_added(remote, node))
-        });
-        let members = members.sorted_by_key(|(_, node)| node.id).collect_vec();
-        let mut nodes = Vec::new();
-        for same in members.chunk_by(|one, other| one.1.id == other.1.id) {
-            let known = self.fleet.brokers.get(&same[0].1.id).map(|host| &host.remote);
-            let (remote, node) = *same
-                .iter()
-                .find(|(remote, _)| Some(*remote) == known)
-                .unwrap_or(&same[0]);
-            // One host can have several names.
-            if let Some((other_remote, other)) = same
-                .iter()
-                .find(|(_, other)| (other.pid, &other.config) != (node.pid, &node.config))
-            {
-                bail!(
-                    "{} and {} have the same id; stop the one that is not part of the cluster",
-                    self.claim(remote, node),
-                    self.claim(other_remote, other)
-                );
-            }
-            nodes.push((remote, node));
-        }
-        let claims = nodes
-            .iter()
-            .map(|(remote, node)| self.claim(remote, node))
-            .collect_vec();
-        let findings = Vec::from_iter(identity::contradiction(&claims));
-        identity::require_accepted(&findings, &self.accepted)?;
-        if !findings.is_empty() {
-            // It lists all nodes so far, and replaces the earlier list.
-            self.findings.retain(|earlier| earlier.path != findings[0].path);
-            self.findings.extend(findings);
-        }
-        for (remote, node) in nodes {
-            if self.running.insert(node.id) {
-                self.fleet.add_node(&self.directory, remote, node)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn require_accepted(&mut self, findings: Vec<Finding>) -> anyhow::Result<()> {
-        identity::require_accepted(&findings, &self.accepted)?;
-        self.findings.extend(findings);
-        Ok(())
-    }
-
-    fn claims(&self, is_member: impl Fn(&Remote, &SurveyedNode) -> bool) -> Vec<Claim> {
-        let members = found(&self.hosts).filter(|(remote, node)| is_member(remote, node));
-        members.map(|(remote, node)| self.claim(remote, node)).collect()
-    }
-
-    fn claim(&self, remote: &Remote, node: &SurveyedNode) -> Claim {
-        Claim {
-            id: node.id,
-            is_broker: node.is_broker,
-            host: remote.name.clone(),
-            service: Some(Service {
-                unit: node.broker.unit.name.clone(),
-                user: node.broker.account.user.clone(),
-                ports: node.ports.clone(),
-            }),
-            settings: node.settings(),
-            is_known: self.is_known(remote, node),
-            is_elsewhere: false,
-        }
-    }
-
-    /// Returns true if the plan or a migration has recorded a node's unit. Only root can change what runs in it.
-    pub(super) fn is_known(&self, remote: &Remote, node: &SurveyedNode) -> bool {
-        node.is_recorded || has_unit(&self.known, remote, node)
-    }
-
     /// Lists why one host, or each, has yielded no further broker. Each line follows a line break.
     fn problems(&self, only: Option<Remote>) -> String {
         let hosts = self
@@ -462,7 +373,7 @@ impl Discovery {
     }
 }
 
-fn found(
+pub(super) fn found(
     hosts: &BTreeMap<Remote, Result<Surveyed, String>>,
 ) -> impl Iterator<Item = (&Remote, &SurveyedNode)> {
     hosts.iter().flat_map(|(remote, host)| {
@@ -470,12 +381,6 @@ fn found(
             .flat_map(|it| &it.nodes)
             .map(move |broker| (remote, broker))
     })
-}
-
-fn has_unit(units: &BTreeMap<NodeId, (Remote, String)>, remote: &Remote, node: &SurveyedNode) -> bool {
-    units
-        .get(&node.id)
-        .is_some_and(|(known, unit)| known == remote && *unit == node.broker.unit.name)
 }
 
 /// Returns true if a destination of `ssh`, or a name in the inventory, is that of `host`.

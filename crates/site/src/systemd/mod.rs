@@ -9,6 +9,7 @@
 mod controllers;
 mod definition;
 mod discover;
+mod members;
 mod preflight;
 mod site;
 mod template;
