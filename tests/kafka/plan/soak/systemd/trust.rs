@@ -174,6 +174,25 @@ fn controllers_host_chooses_its_own_account_and_java() {
     cluster.clients.check_unchanged().unwrap();
 }
 
+#[test]
+#[ignore = "soak test"]
+fn controller_gets_the_agent_of_a_broker_once_it_is_accepted() {
+    let cluster = Cluster::start("systemd-accepted", OPTIONS);
+    let controller = format!("--controller 3000@{}:9093", cluster.hosts.address(SPARE));
+    let output = cluster.kraft_bridge(&plan_command(&controller));
+    assert_contains(&output, "controller 3000 will run without");
+
+    cluster.kraft_bridge("plan --refresh plan --accept code-from-broker");
+    cluster.kraft_bridge(&format!("{APPLY} --yes"));
+
+    let pid = Jvm::of_unit(&cluster, SPARE, CONTROLLER_UNIT).pid;
+    cluster.run(
+        SPARE,
+        &format!("grep -q javaagent /proc/{pid}/cmdline && grep -q jmxremote.port /proc/{pid}/cmdline"),
+    );
+    cluster.clients.check_unchanged().unwrap();
+}
+
 fn plan_command(options: &str) -> String {
     let archive = archive_option(KAFKA_NEWEST);
     format!("plan --ssh {BROKERS} {archive} --method offline --output plan {options}")
