@@ -32,7 +32,6 @@ pub(super) fn create(
     directory: &Path,
 ) -> anyhow::Result<(Plan, NewPlan, Gateway)> {
     let (deployment, inspected) = discover(request, location)?;
-    request.claims = inspected.iter().map(Inspected::claim).collect();
     let mut doubts = Vec::from_iter(identity::contradiction(&request.claims));
     identity::require_accepted(&doubts, &request.accepted)?;
     let temporary = write::staging(directory)?;
@@ -70,8 +69,11 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
         let file = Properties::decode(Path::new(&found.broker.name), &found.config);
         file.is_ok_and(|file| RunningConfig::from_file(&file).uses_controllers())
     };
+    // A broker that a migration holds is not registered, but the plan of that migration has confirmed it.
+    let mut known = BTreeMap::new();
     if inspected.iter().any(uses_controllers) || !deployment.location.platform().held()?.is_empty() {
         deployment = Deployment::restore(deployment.location.platform())?;
+        known = container_names(&deployment);
         let running = add_brokers(&mut deployment)?;
         inspected = deployment.adopted_brokers(&running)?;
         request.source_release = request.source_release.or(deployment.source_release());
@@ -79,6 +81,12 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
     ensure!(
         !inspected.is_empty(),
         "no running container has a Kafka broker; start the cluster, and run this command again"
+    );
+    let is_known = |found: &Inspected| known.get(&found.id) == Some(&found.broker.name);
+    request.claims = Vec::from_iter(
+        inspected
+            .iter()
+            .map(|found| found.claim().known_if(is_known(found))),
     );
     deployment.images.add(&request.images, request.options.release);
     if !request.has_release
@@ -88,6 +96,12 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
     }
 
     Ok((deployment, inspected))
+}
+
+/// Returns the name of each broker's service or pod.
+fn container_names(deployment: &Deployment) -> BTreeMap<NodeId, String> {
+    let brokers = deployment.brokers.iter();
+    brokers.map(|(id, broker)| (*id, broker.name.clone())).collect()
 }
 
 /// Adds the brokers' files and the default controllers to `request`, and returns those files.
@@ -219,12 +233,7 @@ pub(super) fn refresh(
         let mut files = deployment.brokers.values().flat_map(|it| it.files.values());
         !files.any(|file| file.content == own)
     });
-    let known = BTreeMap::from_iter(
-        deployment
-            .brokers
-            .iter()
-            .map(|(id, broker)| (*id, broker.name.clone())),
-    );
+    let known = container_names(&deployment);
     let (directory, inspected) = (plan.containers(), add_brokers(&mut deployment)?);
     let is_known = |found: &&Inspected| known.get(&found.id) == Some(&found.broker.name);
     let claims = inspected
