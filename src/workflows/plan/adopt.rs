@@ -49,7 +49,10 @@ pub(super) fn detect(request: &PlanRequest, files: &[BrokerFile]) -> Option<Prop
         open,
         ClientConfig::load_or_default(None, &request.view),
     ));
-    let settings = running.values().find(|it| it.uses_controllers())?.properties();
+    let settings = running
+        .values()
+        .find(|config| config.uses_controllers())?
+        .properties();
     // This host connects with the settings of the controller's listener.
     let own = ConfirmedResources::new(&request.view, files.iter().map(BrokerFile::values));
     let allowed = settings

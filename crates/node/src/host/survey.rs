@@ -290,7 +290,7 @@ impl Process {
         let (named, added_jars): (Vec<_>, _) = parts.added.into_iter().partition(is_named);
         let search_path = std::env::split_paths(variables.get("PATH").map_or("", String::as_str));
         let launcher = search_path
-            .map(|it| directory.join(it).join(&program))
+            .map(|entry| directory.join(entry).join(&program))
             .find(|it| it.is_file());
         let broker = Broker {
             account: Account::of(user.uid, user.gid)?,

@@ -130,7 +130,7 @@ impl Runner<'_> {
 /// Returns true if a process that was created in `period` could still start the node. Nothing identifies a start script.
 fn has_launcher(period: RangeInclusive<i64>, directories: &[PathBuf], logs: &Logs) -> std::io::Result<bool> {
     let is_other_node =
-        |pid| NodeProcess::read(pid).is_ok_and(|it| it.kafka.is_some()) && !logs.has_output_of(pid);
+        |pid| NodeProcess::read(pid).is_ok_and(|process| process.kafka.is_some()) && !logs.has_output_of(pid);
     let names = list_names(Path::new("/proc"))?;
     Ok(names.iter().filter_map(|name| name.parse().ok()).any(|pid| {
         created_at(pid).is_some_and(|at| period.contains(&at))

@@ -214,7 +214,7 @@ mod tests {
             ("ssl.keystore.type", "PEM"),
         ];
         let file = Properties::default().with_overrides(keys).resolved(&View::LOCAL);
-        let code = |host| missing_name(&file, NodeId(1), host).map(|it| it.code);
+        let code = |host| missing_name(&file, NodeId(1), host).map(|finding| finding.code);
 
         assert_eq!(code("kafka"), None);
         assert_eq!(code("controller-3000"), Some(Code::ControllerNotInCertificate));

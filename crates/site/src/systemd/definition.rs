@@ -95,7 +95,11 @@ impl Fleet {
             ),
             _ => Software::Release(self.archive(plan, program)?.clone()),
         };
-        process.peers = plan.manifest.brokers().map(|it| it.host.clone()).collect();
+        process.peers = plan
+            .manifest
+            .brokers()
+            .map(|broker| broker.host.clone())
+            .collect();
         Ok(Definition {
             id: node.id,
             unit,

@@ -77,7 +77,7 @@ fn timeline_of_a_revert_has_a_second_outage_and_a_data_check() {
 
     let timeline = Timeline::new(&driver.cluster.manifest, &driver.journal).unwrap();
 
-    let have_ended = timeline.outages.iter().map(|it| it.duration_ms.is_some());
+    let have_ended = timeline.outages.iter().map(|outage| outage.duration_ms.is_some());
     assert_eq!(have_ended.collect_vec(), [true, true]);
     assert!(timeline.revert_verified.is_some());
 }
