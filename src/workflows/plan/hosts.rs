@@ -83,7 +83,11 @@ pub(super) fn create(
 fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path) -> anyhow::Result<NewPlan> {
     discovery.add_named()?;
     discovery.add_controllers(
-        request.options.controllers.values().map(|it| it.host.as_str()),
+        request
+            .options
+            .controllers
+            .values()
+            .map(|address| address.host.as_str()),
         NamedBy::Operator,
     )?;
     let (mut files, mut jaas) = read_nodes(request, discovery, staged)?;
@@ -97,7 +101,7 @@ fn discover(request: &mut PlanRequest, discovery: &mut Discovery, staged: &Path)
         )?;
         // Controllers create this znode before any broker names them, and often run beside ZooKeeper.
         if cluster.migration.is_some() && !has_begun(&files) {
-            discovery.add_controllers(zookeeper_hosts(&config).iter().map(|it| &**it), NamedBy::Node)?;
+            discovery.add_controllers(zookeeper_hosts(&config).iter().map(|host| &**host), NamedBy::Node)?;
         }
         (files, jaas) = read_nodes(request, discovery, staged)?;
         if !has_begun(&files) {
@@ -225,7 +229,7 @@ fn zookeeper_jaas(fleet: &Fleet, directory: &Path) -> Option<PathBuf> {
     let mut files = fleet
         .processes()
         .filter_map(|(id, _)| jaas_of(fleet, directory, id));
-    files.find(|it| has_zookeeper_credentials(it).unwrap_or(true))
+    files.find(|file| has_zookeeper_credentials(file).unwrap_or(true))
 }
 
 fn jaas_of(fleet: &Fleet, directory: &Path, id: NodeId) -> Option<PathBuf> {
