@@ -162,6 +162,34 @@ fn unusable_storage_and_images_fail_early() {
 
 #[test]
 #[ignore = "soak test"]
+fn controller_gets_an_undeclared_option_once_it_is_accepted() {
+    let host = Host::start("compose-undeclared", "wurstmeister");
+    let option = "-Dmade.up";
+    host.shell(&format!(
+        "docker compose exec -T kafka sed -i '1a export KAFKA_OPTS={option}=1' /usr/bin/start-kafka.sh
+        docker compose restart --timeout 120 kafka"
+    ));
+    let sends = Traffic::start(&host, "undeclared", SENDS).finish();
+    let controller_processes = || host.run("docker compose top controller-3000");
+
+    let plan =
+        format!("plan {PROJECT} --method offline --controller 3000@controller-3000:9093 --output plan");
+    let output = host.kraft_bridge(&plan, 0);
+    assert_contains(&output, "warning[code-from-broker]");
+    assert_contains(&output, option);
+    assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+    let processes = controller_processes();
+    assert!(processes.contains("kafka.Kafka") && !processes.contains(option));
+    host.kraft_bridge(ROLLBACK, 0);
+
+    host.kraft_bridge("plan --refresh plan --accept code-from-broker", 0);
+    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    assert_contains(&controller_processes(), option);
+    assert_served(&host, &[sends]);
+}
+
+#[test]
+#[ignore = "soak test"]
 fn outage_is_rolled_back_without_its_plan() {
     let host = Host::start("compose-lost-plan", "wurstmeister");
     let sends = Traffic::start(&host, "outage", SENDS).finish();
