@@ -92,32 +92,39 @@ fn online_rollback_survives_every_interruption() {
     interrupt_rollback(&Scenario::standard(Method::Online));
 }
 
+/// Runs a random cluster to a goal with several kills and faults. After a rollback, migrates it.
+pub(super) fn run_random_cluster(seed: u64) -> Driver {
+    let mut rng = fastrand::Rng::with_seed(seed);
+    let scenario = Scenario::random(&mut rng);
+    let mut driver = Driver::new(&scenario, seed);
+    driver.cluster.hides_closed_ports = seed.is_multiple_of(4);
+    if seed.is_multiple_of(3) && scenario.manifest.method == Method::Online {
+        driver.pace.parallel = Parallel::Count(NonZeroUsize::MAX);
+    }
+    let scale = if scenario.manifest.method == Method::Online {
+        3
+    } else {
+        1
+    };
+    for _ in 0..3 {
+        driver.kills.push(rng.usize(..250 * scale));
+        driver
+            .faults
+            .insert(rng.usize(..20 * scale), rng.choice(Fault::ALL).unwrap());
+    }
+    let case = format!("seed {seed}");
+    let (driver, ending) = assert_completes(driver, rng.choice(GOALS).unwrap(), &case);
+    if ending != Ending::RolledBack {
+        return driver;
+    }
+    let (driver, ending) = assert_completes(driver, Goal::Migrate, &case);
+    assert!(matches!(ending, Ending::Migrated { .. }), "{case}");
+    driver
+}
+
 #[test]
 fn random_clusters_survive_several_faults_and_another_attempt() {
     for seed in seeds(200) {
-        let mut rng = fastrand::Rng::with_seed(seed);
-        let scenario = Scenario::random(&mut rng);
-        let mut driver = Driver::new(&scenario, seed);
-        driver.cluster.hides_closed_ports = seed % 4 == 0;
-        if seed % 3 == 0 && scenario.manifest.method == Method::Online {
-            driver.pace.parallel = Parallel::Count(NonZeroUsize::MAX);
-        }
-        let scale = if scenario.manifest.method == Method::Online {
-            3
-        } else {
-            1
-        };
-        for _ in 0..3 {
-            driver.kills.push(rng.usize(..250 * scale));
-            driver
-                .faults
-                .insert(rng.usize(..20 * scale), rng.choice(Fault::ALL).unwrap());
-        }
-        let case = format!("seed {seed}");
-        let (driver, ending) = assert_completes(driver, rng.choice(GOALS).unwrap(), &case);
-        if ending == Ending::RolledBack {
-            let (_, ending) = assert_completes(driver, Goal::Migrate, &case);
-            assert!(matches!(ending, Ending::Migrated { .. }), "{case}");
-        }
+        run_random_cluster(seed);
     }
 }

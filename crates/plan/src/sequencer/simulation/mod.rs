@@ -12,6 +12,7 @@ mod changes;
 mod cluster;
 mod driver;
 mod dry_runs;
+mod effects;
 mod faults;
 mod hand_over;
 mod journals;
