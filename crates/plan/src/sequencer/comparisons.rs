@@ -1,14 +1,11 @@
-//! The restarts that remain, and when their configurations are compared.
-//!
-//! All nodes are compared before a run's first change, and on both sides of a confirmation. A node is compared again
-//! immediately before its stop, and with that record once it is up.
+//! The restarts that remain, for the comparison of the nodes' settings with the files that replace them.
 
 use kraft_bridge_protocol::NodeId;
 
 use super::history::Process;
-use super::situation::{NodeCheck, Situation};
-use super::step::{Group, Step, combined_nodes_needed};
-use super::{Action, Goal, Launch};
+use super::situation::Situation;
+use super::step::{Group, Step};
+use super::{Goal, Launch};
 use crate::{Method, Node};
 
 /// A node whose configuration is to be compared with those that replace it.
@@ -22,44 +19,9 @@ pub struct Restart {
     pub is_interrupted: bool,
 }
 
-/// The comparisons of this run that are still valid.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Compared {
-    /// True once all nodes were compared.
-    pub(super) has_all: bool,
-    /// The nodes that were compared since the last action or wait.
-    pub(super) recent: Vec<NodeId>,
-}
-
 impl Situation<'_> {
-    /// Returns the comparisons that must pass before `action`, or before the confirmation if it is `None`.
-    pub(super) fn due_comparisons(&self, action: Option<&Action>, compared: &Compared) -> Vec<Restart> {
-        let mut nodes = match action.filter(|_| compared.has_all) {
-            None => Group::All.ids(self.manifest),
-            Some(Action::Stop(nodes)) => nodes.clone(),
-            Some(_) => Vec::new(),
-        };
-        nodes.retain(|node| !compared.recent.contains(node));
-        self.restarts(&nodes)
-    }
-
-    /// Returns the launches of those ready `nodes` that have not been compared with their files.
-    pub(super) fn unchecked_starts(&self, nodes: &[NodeId]) -> Vec<Launch> {
-        let is_due = |id: &&NodeId| {
-            // Controllers whose quorum needs combined nodes do not respond yet.
-            let responds =
-                combined_nodes_needed(self.manifest) == 0 || Group::Brokers.ids(self.manifest).contains(id);
-            responds
-                && matches!(self.history.process(**id), Process::Starting { .. })
-                && !self.done.has_checked(**id, NodeCheck::Started)
-        };
-        let due = nodes.iter().filter(is_due);
-        due.filter_map(|id| self.history.launches.get(id).copied())
-            .collect()
-    }
-
     /// Returns those of `nodes` that have run, and whose configuration a remaining step replaces.
-    fn restarts(&self, nodes: &[NodeId]) -> Vec<Restart> {
+    pub(super) fn restarts(&self, nodes: &[NodeId]) -> Vec<Restart> {
         let restart = |&id: &NodeId| {
             let (node, running) = (self.manifest.node(id)?, *self.history.launches.get(&id)?);
             let next = if node.broker.is_none() && self.returns_to_zookeeper() {

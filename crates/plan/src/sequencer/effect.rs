@@ -6,11 +6,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Action, CaughtUp, Entry, Followers, Launch, Observation, ProcessReports, Programs, Remedy, Restart, Scope,
-};
-use crate::activity::Extent;
-use crate::restart::RestartPoint;
+use super::{Action, CaughtUp, Check, Entry, Followers, Observation, ProcessReports, Remedy, Scope};
 
 /// The direction of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,48 +84,6 @@ pub enum Effect {
     Sleep(Duration),
     /// End the run.
     Exit(Ending),
-}
-
-/// A check that is not a step. It is never journaled, because its result is valid only for the next action.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Check {
-    /// The programs can start. None is started.
-    Programs(Programs),
-    /// The nodes will restart with the settings that they run with.
-    Settings(Vec<Restart>),
-    /// The brokers retain as much as before their stops. It is urgent: retention begins 30 seconds after a start.
-    Retention(Vec<Launch>),
-    /// The nodes' settings, log directories and processes are as before their stops, except for the planned changes.
-    Started(Vec<Launch>),
-    /// The clients are still active after a restart in KRaft mode.
-    Activity(Extent),
-    /// Records the replicas of these running brokers. No follower that takes over has lost its oldest records.
-    RecordReplicas(Vec<NodeId>),
-    /// These brokers have the records that they had before their stops. Restores log start offsets and leaderships.
-    Replicas(Vec<NodeId>),
-    /// No election of these brokers, which may not have caught up yet, would spread a loss.
-    LogStarts(Vec<NodeId>),
-    /// The controllers are ready for the takeover, which the next restart begins.
-    Takeover,
-    /// Apache controllers: ZooKeeper matches the metadata log, and the target release accepts the topic configs.
-    Parity,
-    /// No transaction has become exposed during a pause.
-    Transactions(RestartPoint),
-    /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.
-    TopicConfigs {
-        /// True if topics may have become compacted since their batches were searched.
-        with_batches: bool,
-    },
-    /// The plan's files were not edited during a pause, or still pass `preflight`.
-    Edits,
-    /// Offline: ZooKeeper still has the metadata of the capture.
-    Capture,
-    /// Offline: these stopped brokers are still prepared, or have already run in KRaft mode.
-    Prepared(Vec<NodeId>),
-    /// The brokers' files still fit the data that the revert has written.
-    RevertConfigs,
-    /// No broker runs, or has run, in the mode that the outage was to end with.
-    Unstarted,
 }
 
 /// The progress of a run.

@@ -136,6 +136,19 @@ impl History {
         }
     }
 
+    /// Returns the launches of the current step whose brokers are not ready yet.
+    pub(super) fn starting_brokers(&self, manifest: &Manifest) -> Vec<Launch> {
+        let is_of_step = |id| match self.step() {
+            Some(Step::StartBrokers(setup) | Step::RestartBrokers(setup)) => self.has_launch(id, setup),
+            step => step == Some(Step::Resume(Group::Brokers)),
+        };
+        let brokers = Group::Brokers.ids(manifest).into_iter();
+        brokers
+            .filter(|&id| is_of_step(id) && matches!(self.process(id), Process::Starting { .. }))
+            .filter_map(|id| self.launches.get(&id).copied())
+            .collect()
+    }
+
     /// Returns the procedure of the current goal.
     pub(super) fn procedure(&self) -> &Procedure {
         self.revert

@@ -10,6 +10,8 @@
 //! as the run that was interrupted. An action is recorded before it is executed, and its success is never taken
 //! as proof that a node has stopped or started.
 //!
+//! `step.rs` lists the steps, and `schedule/mod.rs` the checks around each stop and start.
+//!
 //! The cluster overrules the journal. [`catch_up`] records the progress that the journal lacks, and a run repairs
 //! the nodes that have fallen behind before it takes its next step.
 
@@ -18,6 +20,7 @@ pub(crate) mod apache;
 mod attempt;
 mod batch;
 mod catch_up;
+mod check;
 mod comparisons;
 mod drift;
 mod effect;
@@ -33,7 +36,6 @@ mod observation;
 mod outage;
 mod pace;
 mod policy;
-mod preconditions;
 mod procedure;
 mod processes;
 mod programs;
@@ -42,6 +44,7 @@ mod repair;
 mod revert;
 mod rolling;
 mod row;
+mod schedule;
 #[cfg(test)]
 mod simulation;
 mod situation;
@@ -54,8 +57,9 @@ mod timeline;
 
 pub use action::{Action, Launch};
 pub use catch_up::catch_up;
+pub use check::Check;
 pub use comparisons::Restart;
-pub use effect::{Check, Effect, Ending, Goal, Input, Options, Progress};
+pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
 pub use observation::{

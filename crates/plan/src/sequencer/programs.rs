@@ -1,4 +1,4 @@
-//! The programs that a run depends on, and the points at which it checks them.
+//! The programs that a run depends on.
 
 use std::collections::BTreeSet;
 
@@ -17,18 +17,6 @@ pub struct Programs {
 }
 
 impl History {
-    /// Returns true before the first change of a run, and before each step that cannot be reversed. `checked_at`
-    /// is the index of the step at which this run last checked the programs.
-    pub(super) fn is_program_check_due(&self, step: Step, checked_at: Option<usize>) -> bool {
-        match step {
-            Step::Confirm | Step::ConfirmFeatures | Step::ConfirmOutage => {
-                checked_at != Some(self.procedure().next)
-            }
-            Step::StartBrokers(_) if self.can_undo() => checked_at != Some(self.procedure().next),
-            _ => checked_at.is_none() && !step.is_check(),
-        }
-    }
-
     pub(super) fn programs(&self, manifest: &Manifest) -> Programs {
         let launches = |step: &Step| self.launches_of(manifest, *step);
         let mut required: Vec<Launch> = self.remaining().iter().flat_map(launches).collect();
@@ -52,7 +40,8 @@ impl History {
         Programs { required, fallback }
     }
 
-    fn can_undo(&self) -> bool {
+    /// Returns true in a revert that has started no broker.
+    pub(super) fn can_undo(&self) -> bool {
         self.revert
             .as_ref()
             .is_some_and(|revert| !revert.state.is_past_undo)

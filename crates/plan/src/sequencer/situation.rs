@@ -61,8 +61,6 @@ pub(super) struct Done {
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
     /// The ids of the processes that those lookups have found since each node's last start.
     pub(super) pids: BTreeMap<NodeId, BTreeSet<u32>>,
-    /// The checks that each node has had since its last start.
-    pub(super) checks: BTreeSet<(NodeId, NodeCheck)>,
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
     pub(super) intact: BTreeSet<NodeId>,
     /// For each starting broker, the time since which it has counted as live; `None` once it was seen not to be.
@@ -73,21 +71,7 @@ pub(super) struct Done {
     pub(super) has_prepared: bool,
 }
 
-/// A check that runs once per start of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum NodeCheck {
-    Retention,
-    LogStarts,
-    Started,
-    Replicas,
-    RecordReplicas,
-}
-
 impl Done {
-    pub(super) fn has_checked(&self, node: NodeId, check: NodeCheck) -> bool {
-        self.checks.contains(&(node, check))
-    }
-
     /// Returns true if `node` was stopped or started.
     pub(super) fn includes(&self, node: NodeId) -> bool {
         self.stopped.contains(&node) || self.started.contains(&node)
@@ -251,6 +235,19 @@ impl Situation<'_> {
             self.manifest.cluster_id,
             program.software(self.manifest)
         )
+    }
+
+    /// Returns true if all brokers run, and none is being restarted.
+    pub(super) fn are_brokers_up(&self) -> bool {
+        let mut brokers = self.manifest.brokers().map(|node| node.id);
+        brokers.all(|id| self.history.process(id) == Process::Ready && self.observation.is_running(id))
+    }
+
+    /// Returns true if `action` begins an online migration. The blockers of its later restarts must stop it here.
+    pub(super) fn begins_online_migration(&self, action: &Action) -> bool {
+        (self.manifest.method, self.history.goal()) == (Method::Online, Goal::Migrate)
+            && self.history.attempt.handled.is_empty()
+            && matches!(action, Action::Run(Task::Format, _) | Action::Stop(_))
     }
 
     pub(super) fn is_rollback(&self) -> bool {

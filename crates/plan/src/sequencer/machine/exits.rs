@@ -12,7 +12,7 @@ use super::Sequencer;
 use crate::sequencer::gates::{named, select};
 use crate::sequencer::history::Process;
 use crate::sequencer::journal::Event;
-use crate::sequencer::situation::{NodeCheck, elapsed};
+use crate::sequencer::situation::elapsed;
 use crate::sequencer::{NodeState, Observation, StartReport};
 
 /// The time that a service manager has to create any process, after the executor has returned.
@@ -104,8 +104,9 @@ impl Sequencer {
         if exits.is_empty() {
             return ControlFlow::Continue(());
         }
-        let is_unchecked = |id| !exits.contains_key(&id) && !self.done.has_checked(id, NodeCheck::Retention);
-        if self.starting_brokers().iter().any(|it| is_unchecked(it.node))
+        let is_unchecked = |id| !exits.contains_key(&id) && !self.has_checked_retention(id);
+        let starting = self.history.starting_brokers(&self.manifest);
+        if starting.iter().any(|launch| is_unchecked(launch.node))
             && elapsed(since, self.now) < OTHER_BROKERS_TIMEOUT
             && !self.has_timed_out()
         {

@@ -3,7 +3,6 @@
 mod checks;
 mod exits;
 mod reconcile;
-mod replicas;
 mod restarts;
 mod resync;
 mod started;
@@ -20,19 +19,19 @@ use self::reconcile::Reconciled;
 use self::restarts::Watch;
 use self::resync::Resync;
 use self::waits::RETRY_INTERVAL;
-use super::comparisons::Compared;
+use super::check::CheckKind;
 use super::gates::{Gate, Wait};
 use super::header::Header;
 use super::history::History;
 use super::journal::Event;
 use super::mismatch::stale_capture;
 use super::pace::{Pace, Pacer};
-use super::preconditions::Preconditions;
+use super::schedule::{Moment, Passed, RunFacts, Validity};
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::{Group, Step, titles};
 use super::{
-    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, ProcessReports,
-    Progress, Rejection, Remedy, Scope, Task,
+    Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, ProcessReports, Progress,
+    Rejection, Remedy, Scope, Task,
 };
 use crate::{Manifest, Method};
 
@@ -65,7 +64,7 @@ enum Pending {
 pub struct Sequencer {
     manifest: Manifest,
     options: Options,
-    is_dry_run: bool,
+    run: RunFacts,
     /// Includes the beginning of this run, even while that is not recorded.
     history: History,
     planned: Vec<Step>,
@@ -75,19 +74,12 @@ pub struct Sequencer {
     is_complete: bool,
     /// True if the last action of an earlier run did not report success.
     was_interrupted: bool,
-    /// True for a rollback or an undo after the brokers may have started, until a check shows that none has run.
-    reverses_start: bool,
     reconciled: Reconciled,
     resync: Resync,
     remedies: Vec<Remedy>,
-    /// The index of the step at which this run last checked the programs.
-    programs_checked_at: Option<usize>,
-    /// True if producers may have started since the transactions were checked.
-    are_transactions_stale: bool,
     pacer: Pacer,
     watch: Watch,
-    compared: Compared,
-    preconditions: Preconditions,
+    passed: Passed,
     pending: Pending,
     done: Done,
     now: Timestamp,
@@ -127,29 +119,30 @@ impl Sequencer {
         if !is_complete {
             history.begin(manifest, goal, None);
         }
+        let mut passed = Passed::default();
+        if matches!(goal, Goal::Revert(_) | Goal::UndoRevert) {
+            // A resumed revert repeats the step with this check, unless it has already stopped brokers.
+            passed.insert(CheckKind::Transactions, &[]);
+        }
         Ok(Sequencer {
             manifest: manifest.clone(),
             options,
-            is_dry_run: false,
+            run: RunFacts {
+                has_paused: !journal.is_empty(),
+                reverses_start,
+                ..RunFacts::default()
+            },
             planned: history.remaining(),
             history,
             has_begun: false,
             is_complete,
             was_interrupted,
-            reverses_start,
             reconciled: Reconciled::default(),
             resync: Resync::default(),
             remedies: Vec::new(),
-            programs_checked_at: None,
-            // A resumed revert repeats its check, unless it has already stopped brokers.
-            are_transactions_stale: matches!(goal, Goal::Migrate | Goal::RollBack),
             pacer: Pacer::default(),
             watch: Watch::default(),
-            compared: Compared::default(),
-            preconditions: Preconditions {
-                has_paused: !journal.is_empty(),
-                ..Preconditions::default()
-            },
+            passed,
             pending: Pending::Begin,
             done: Done::default(),
             now: Timestamp(0),
@@ -164,7 +157,7 @@ impl Sequencer {
 
     /// Makes this a dry run. It records nothing, passes the confirmation, and ends before its first change.
     pub fn dry_run(mut self) -> Sequencer {
-        self.is_dry_run = true;
+        self.run.is_dry = true;
         self.options.timeout = self.options.timeout.into_iter().chain([DRY_RUN_TIMEOUT]).min();
         self
     }
@@ -212,13 +205,8 @@ impl Sequencer {
         let Some(input) = self.watch(input) else {
             return mem::take(&mut self.effects);
         };
-        match self.pending {
-            Pending::Confirm => self.compared = Compared::default(),
-            Pending::Execute(_) | Pending::Sleep(_) => {
-                self.compared.recent.clear();
-                self.preconditions.recent = None;
-            }
-            _ => {}
+        if matches!(self.pending, Pending::Execute(_) | Pending::Sleep(_)) {
+            self.passed.expire(&[Validity::NextAction]);
         }
         match (mem::replace(&mut self.pending, Pending::Exit), input) {
             (Pending::Begin, Input::Begin) if self.is_complete && self.history.revert.is_some() => {
@@ -226,7 +214,7 @@ impl Sequencer {
             }
             (Pending::Begin, Input::Begin) => {
                 (self.began_at, self.progress_at) = (now, now);
-                self.proceed(self.preconditions.has_paused && !self.is_complete);
+                self.proceed(self.run.has_paused && !self.is_complete);
             }
             (Pending::Observe(scope), Input::Observed(observation)) => {
                 if let Err(wait) = self.advance(&observation) {
@@ -244,7 +232,7 @@ impl Sequencer {
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem, true),
             (Pending::Execute(_), Input::Blocked(problem)) => self.handle_failure(problem, false),
             (Pending::Check, Input::Executed(Ok(()))) => {
-                self.reverses_start = false;
+                self.run.reverses_start = false;
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
@@ -287,27 +275,19 @@ impl Sequencer {
         }
         self.note_sessions(observation);
         while let Some(step) = self.history.step() {
-            if let Some(check) = self.due_activity_check(observation) {
-                self.announce(step);
-                self.check(check);
-                return Ok(());
-            }
-            if self.keep_pace(observation).is_break() {
+            if self.check_at(Moment::BetweenRestarts, observation).is_break()
+                || self.keep_pace(observation).is_break()
+            {
                 return Ok(());
             }
             self.announce(step);
-            if let Some(check) = self.due_early_check(observation) {
-                self.check(check);
-                return Ok(());
-            }
-            if self.history.is_program_check_due(step, self.programs_checked_at) {
-                self.programs_checked_at = Some(self.history.procedure().next);
-                self.check(Check::Programs(self.history.programs(&self.manifest)));
+            if self.check_at(Moment::Serving, observation).is_break()
+                || self.check_at(Moment::BeforeStep, observation).is_break()
+            {
                 return Ok(());
             }
             let decision = self.situation(observation).decide(step)?;
-            if let Some(check) = self.due_check(observation, &decision)? {
-                self.check(check);
+            if self.check_before(&decision, observation)?.is_break() {
                 return Ok(());
             }
             if self.apply(step, decision, observation).is_break() {
@@ -337,7 +317,7 @@ impl Sequencer {
                 self.execute(action);
                 return ControlFlow::Break(());
             }
-            Decision::Confirm(question) if !self.is_dry_run => {
+            Decision::Confirm(question) if !self.run.is_dry => {
                 self.pending = Pending::Confirm;
                 self.effects.push(Effect::Confirm(question));
                 return ControlFlow::Break(());
@@ -391,6 +371,8 @@ impl Sequencer {
             )));
         }
         self.has_begun = true;
+        self.passed
+            .expire(&[Validity::NextAction, Validity::NextStep, Validity::NextReplan]);
         self.note_progress();
     }
 
@@ -420,7 +402,7 @@ impl Sequencer {
     }
 
     fn execute(&mut self, action: Action) {
-        if self.is_dry_run && !action.is_check() {
+        if self.run.is_dry && !action.is_check() {
             return self.exit();
         }
         self.reconciled.has_acted |= !action.is_check();
@@ -434,14 +416,13 @@ impl Sequencer {
         self.effects.push(Effect::Execute(action));
     }
 
-    fn check(&mut self, check: Check) {
-        self.pending = Pending::Check;
-        self.begin_check(Effect::Check(check));
-    }
-
     fn handle_confirmation(&mut self) {
         let waited = elapsed(self.pending_since, self.now);
-        self.are_transactions_stale = waited >= ANSWER_DELAY_MIN;
+        self.passed
+            .expire(&[Validity::NextAction, Validity::NextPause, Validity::NextQuestion]);
+        if waited < ANSWER_DELAY_MIN {
+            self.passed.insert(CheckKind::Transactions, &[]);
+        }
         if waited < CONFIRMATION_TIMEOUT {
             self.finish_step();
         } else {
@@ -449,7 +430,7 @@ impl Sequencer {
             self.report(Progress::Warning(format!(
                 "the checks are {age} old; repeating them and the question"
             )));
-            (self.step_since, self.programs_checked_at) = (None, None);
+            self.step_since = None;
             self.begin();
         }
         self.proceed(!self.options.is_confirmed);
@@ -457,11 +438,13 @@ impl Sequencer {
 
     /// Continues at the beginning of a run or after the question.
     fn proceed(&mut self, has_paused: bool) {
-        self.preconditions.has_paused |= has_paused;
-        // A revert repeats its checks anyway, and `preflight` must not block a rollback.
-        if has_paused && self.history.goal() == Goal::Migrate {
-            self.check(Check::Edits);
-        } else {
+        self.run.has_paused |= has_paused;
+        // These checks precede the first observation.
+        if !has_paused
+            || self
+                .check_at(Moment::AfterPause, &Observation::default())
+                .is_continue()
+        {
             self.observe(Scope::Nodes);
         }
     }
@@ -482,14 +465,14 @@ impl Sequencer {
                     self.watch.starts.remove(&launch.node);
                     self.done.running_at.remove(&launch.node);
                     self.done.pids.remove(&launch.node);
-                    self.done.checks.retain(|(node, _)| *node != launch.node);
+                    self.passed.note_start(launch.node);
                 }
             }
-            Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
-            Action::Run(Task::Prepare, _) => self.done.has_prepared = true,
-            Action::Run(Task::CheckPrepared | Task::CheckKraft, _) => {
-                self.preconditions.has_checked_brokers = true
+            Action::Cluster(Operation::CheckTransactions(_)) => {
+                self.passed.insert(CheckKind::Transactions, &[])
             }
+            Action::Run(Task::Prepare, _) => self.done.has_prepared = true,
+            Action::Run(Task::CheckPrepared | Task::CheckKraft, _) => self.run.has_checked_brokers = true,
             Action::Run(Task::Join, nodes) => self.done.intact.extend(nodes),
             Action::Run(..) | Action::Cluster(_) => {}
         }
@@ -531,12 +514,23 @@ impl Sequencer {
     }
 
     fn finish(&mut self, event: Event) {
+        let index = self.history.procedure().next;
         self.record(event);
+        // A repair returns to the step that it has interrupted.
+        if self.history.procedure().next != index {
+            self.passed.expire(&[Validity::NextStep]);
+        }
         let since = self.step_since.take().unwrap_or(self.now);
         let elapsed_ms = self.now.0.saturating_sub(since.0);
         self.report(Progress::Finished { elapsed_ms });
-        self.done = Done::default();
+        self.forget_step();
         self.note_progress();
+    }
+
+    /// Drops the state that belongs to the current step.
+    fn forget_step(&mut self) {
+        self.done = Done::default();
+        self.passed.expire(&[Validity::NextStart]);
     }
 
     fn note_progress(&mut self) {
@@ -559,7 +553,7 @@ impl Sequencer {
             event,
         };
         self.history.apply(&self.manifest, &entry);
-        if !self.is_dry_run {
+        if !self.run.is_dry {
             self.effects.push(Effect::Record(entry));
         }
     }
@@ -576,7 +570,7 @@ impl Sequencer {
         self.effects.push(Effect::Exit(Ending::Failed {
             step: step.unwrap_or_else(|| "Check the state of the cluster".to_owned()),
             problem,
-            can_roll_back: !self.history.is_past_rollback() && !self.reverses_start,
+            can_roll_back: !self.history.is_past_rollback() && !self.run.reverses_start,
             remedies: self.remedies.clone(),
         }));
     }
@@ -584,7 +578,7 @@ impl Sequencer {
     fn exit(&mut self) {
         let downtime_ms = self.history.attempt.downtime_ms;
         self.effects.push(Effect::Exit(match self.history.goal() {
-            _ if self.is_dry_run => Ending::Checked,
+            _ if self.run.is_dry => Ending::Checked,
             Goal::Migrate => Ending::Migrated { downtime_ms },
             Goal::RollBack => Ending::RolledBack,
             Goal::Revert(release) => Ending::Reverted { release },

@@ -11,9 +11,9 @@ use crate::sequencer::drift::Drift;
 use crate::sequencer::gates::{Gate, named};
 use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::{Mismatch, stale_capture};
-use crate::sequencer::situation::Done;
+use crate::sequencer::schedule::{Moment, Validity};
 use crate::sequencer::step::Step;
-use crate::sequencer::{Check, Goal, Observation, Progress, Remedy};
+use crate::sequencer::{Goal, Observation, Progress, Remedy};
 
 /// The state that keeps a run from repairing the same damage forever.
 #[derive(Debug, Default)]
@@ -32,8 +32,7 @@ impl Sequencer {
         if !self.has_begun && self.was_interrupted {
             self.situation(observation).has_settled(self.began_at)?;
         }
-        if self.reverses_start {
-            self.check(Check::Unstarted);
+        if self.check_at(Moment::Beginning, observation).is_break() {
             return Ok(ControlFlow::Break(()));
         }
         if let Some(mismatch) = self.situation(observation).mismatch() {
@@ -75,7 +74,7 @@ impl Sequencer {
         let title = steps[0].title(&self.manifest);
         let damage = self.situation(observation).damage();
         // The checks that a dry run is for cannot pass before these repairs.
-        if self.is_dry_run
+        if self.run.is_dry
             && (self.history.procedure().is_at_confirmation() || matches!(steps[0], Step::Resume(_)))
         {
             let problem =
@@ -120,7 +119,9 @@ impl Sequencer {
     fn replan(&mut self, event: Event) {
         self.record(event);
         self.planned = self.history.remaining();
-        (self.done, self.step_since, self.programs_checked_at) = (Done::default(), None, None);
+        self.step_since = None;
+        self.forget_step();
+        self.passed.expire(&[Validity::NextStep, Validity::NextReplan]);
         self.note_progress();
     }
 

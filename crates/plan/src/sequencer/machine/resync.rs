@@ -8,6 +8,7 @@ use std::time::Duration;
 use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
 
 use super::Sequencer;
+use crate::sequencer::check::CheckKind;
 use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::Mismatch;
 use crate::sequencer::{Observation, Progress, Remedy, Scope};
@@ -59,7 +60,7 @@ impl Sequencer {
                 Some(Remedy::Rescue),
             ));
         }
-        if self.is_dry_run {
+        if self.run.is_dry {
             return Err(Mismatch::Other(
                 format!("{problem}; a real run first restarts that controller"),
                 None,
@@ -72,20 +73,21 @@ impl Sequencer {
     /// Handles differences between ZooKeeper and the metadata log.
     pub(super) fn handle_divergence(&mut self, problem: String) {
         let is_repeated = mem::replace(&mut self.resync.has_diverged, true);
-        let Some(leader) = self.resync.leader.filter(|_| !is_repeated && !self.is_dry_run) else {
-            self.remedies.push(if self.is_dry_run {
+        let Some(leader) = self.resync.leader.filter(|_| !is_repeated && !self.run.is_dry) else {
+            self.remedies.push(if self.run.is_dry {
                 Remedy::Apply
             } else {
                 Remedy::Rescue
             });
             return self.fail(problem);
         };
+        self.passed.remove(CheckKind::Parity);
         self.restart_controller(leader, problem);
         self.observe(Scope::Nodes);
     }
 
     fn restart_controller(&mut self, node: NodeId, problem: String) {
-        (self.resync.stuck, self.preconditions.recent) = (None, None);
+        self.resync.stuck = None;
         self.report(Progress::Warning(problem));
         self.record(Event::Stuck { node });
     }

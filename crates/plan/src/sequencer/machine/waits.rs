@@ -9,6 +9,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use super::{Pending, Sequencer};
 use crate::Method;
 use crate::sequencer::gates::Wait;
+use crate::sequencer::schedule::Validity;
 use crate::sequencer::situation::elapsed;
 use crate::sequencer::{CaughtUp, Effect, Ending, Observation, Progress, Scope};
 
@@ -34,9 +35,10 @@ impl Sequencer {
         } else if let Some(rest) = self
             .pacer
             .remaining_interval(&situation)
-            .filter(|_| !self.is_dry_run)
+            .filter(|_| !self.run.is_dry)
         {
-            (self.progress_at, self.are_transactions_stale) = (self.now, true);
+            self.progress_at = self.now;
+            self.passed.expire(&[Validity::NextPause]);
             self.report_wait(self.pacer.reason().to_owned());
             self.pending = Pending::Sleep(Scope::Nodes);
             self.effects.push(Effect::Sleep(rest.min(RETRY_INTERVAL)));
