@@ -19,10 +19,10 @@ pub(crate) fn list_hosts(inventory: &Path, pattern: &str) -> anyhow::Result<Vec<
         .args(["--list-hosts", "-i"])
         .arg(inventory)
         .args(["--", pattern]);
-    let listed = output(command, io::empty(), TIMEOUT);
-    let listed = listed.context("cannot read the inventory; this host needs ansible-core 2.14 or later")?;
+    let listing = output(command, io::empty(), TIMEOUT)
+        .context("cannot read the inventory; this host needs ansible-core 2.14 or later")?;
     let names = Vec::from_iter(
-        listed
+        listing
             .lines()
             .filter_map(|line| line.strip_prefix("    "))
             .map(str::to_owned),
@@ -35,12 +35,13 @@ pub(crate) fn list_hosts(inventory: &Path, pattern: &str) -> anyhow::Result<Vec<
     Ok(names)
 }
 
-/// Connects, and returns the directory of the playbook. If Ansible uses OpenSSH, that also has the control socket.
+/// Connects, and returns the directory of the playbook. If Ansible uses OpenSSH, the control socket is there too.
 pub(super) fn connect(inventory: &Path, host: &str) -> anyhow::Result<TempDir> {
     let directory = tempfile::Builder::new()
         .prefix("kraft-bridge-")
         .tempdir_in(ssh::socket_directory())?;
     fs::write(directory.path().join("run.yml"), PLAYBOOK)?;
+    // The playbook becomes root even for `true`, so a missing permission fails here, before any task.
     let mut command = command(directory.path(), inventory, host);
     command.arg("true");
     output(command, io::empty(), TIMEOUT)
@@ -49,12 +50,14 @@ pub(super) fn connect(inventory: &Path, host: &str) -> anyhow::Result<TempDir> {
 }
 
 /// Returns the command that runs its further arguments as root. Like `ssh`, it passes them to a shell.
+///
+/// The playbook sets `become`, because tasks manage systemd units and the files of other users. Ansible takes the
+/// method and the password from the operator's configuration, so kraft-bridge never handles that password.
 pub(super) fn command(directory: &Path, inventory: &Path, host: &str) -> Command {
     let mut command = Command::new("sh");
     command
         .args(["-c", SCRIPT, "run.sh"])
-        .env("KRAFT_BRIDGE_HOST", host);
-    command
+        .env("KRAFT_BRIDGE_HOST", host)
         .env("KRAFT_BRIDGE_DIRECTORY", directory)
         .env("KRAFT_BRIDGE_INVENTORY", inventory);
     command

@@ -38,10 +38,11 @@ pub(super) struct Connection {
     remote: Remote,
     /// The directory of the control socket and of the playbook.
     directory: TempDir,
-    /// The words that make a command root's over the control socket; `None` if every command needs a playbook.
+    /// The prefix that runs a command as root over the control socket; `None` if every command needs a playbook.
     prefix: Option<&'static str>,
     /// The host's directory with the copy.
     copy: Option<String>,
+    /// The path of kraft-bridge on the host: the copy, or else [`INSTALLED`].
     program: String,
     /// A shell on the host that keeps the connection in use, and removes the copy when its stdin is closed.
     guard: Option<Child>,
@@ -49,7 +50,12 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Connects, and copies this program to the host. If it `requires_kafka`, any other host gets nothing.
+    /// Connects, and copies this program to the host.
+    ///
+    /// # Errors
+    ///
+    /// With `requires_kafka`, fails with [`NoKafka`] before anything is copied, unless the host runs Kafka or
+    /// ZooKeeper or a migration has changed it.
     pub(super) fn open(remote: &Remote, requires_kafka: bool) -> anyhow::Result<Connection> {
         let directory = match &remote.inventory {
             Some(inventory) => ansible::connect(inventory, &remote.name)?,
@@ -73,33 +79,38 @@ impl Connection {
     }
 
     fn prepare(&mut self, requires_kafka: bool) -> anyhow::Result<()> {
+        // Tasks manage systemd units and read other users' processes and files, and the copy goes into a directory
+        // that only root can change.
         self.become_root()?;
         if requires_kafka {
             let script = format!(
                 "if [ -e {LEDGER} ] || grep -qsaE '{KAFKA_ARGUMENTS}' /proc/[0-9]*/cmdline; then echo yes; fi"
             );
-            ensure!(self.script(&script, io::empty())? == "yes", NoKafka);
+            let output = self.script(&script, io::empty())?;
+            ensure!(output == "yes", NoKafka);
         }
         self.install()
     }
 
+    /// Returns the command that starts kraft-bridge as root on the host.
     pub(super) fn program(&self) -> Command {
         self.command(&self.program)
     }
 
     pub(super) fn is_open(&mut self) -> bool {
-        !self.is_lost
-            && self
-                .guard
-                .as_mut()
-                .is_none_or(|guard| matches!(guard.try_wait(), Ok(None)))
+        if self.is_lost {
+            return false;
+        }
+        match &mut self.guard {
+            Some(guard) => matches!(guard.try_wait(), Ok(None)),
+            None => true,
+        }
     }
 
     /// Tries the connection, which is no longer open if that fails.
     pub(super) fn responds(&mut self) -> bool {
-        self.is_lost = self
-            .script(&format!("test -x {}", self.program), io::empty())
-            .is_err();
+        let result = self.script(&format!("test -x {}", self.program), io::empty());
+        self.is_lost = result.is_err();
         !self.is_lost
     }
 
@@ -114,21 +125,20 @@ impl Connection {
     }
 
     fn clean_up(&mut self) -> anyhow::Result<()> {
-        match (self.guard.take(), &self.copy) {
-            (Some(guard), _) => drop(wait(guard, CLOSE_TIMEOUT)?),
-            (None, Some(copy)) => drop(self.script(&format!("rm -rf {copy}"), io::empty())?),
-            (None, None) => {}
+        if let Some(guard) = self.guard.take() {
+            // Waiting closes the guard's stdin, so the guard removes the copy.
+            wait(guard, CLOSE_TIMEOUT)?;
+        } else if let Some(copy) = &self.copy {
+            self.script(&format!("rm -rf {copy}"), io::empty())?;
         }
         if ssh::socket(self.directory.path()).exists() {
-            last_line(
-                ssh::command(self.directory.path(), &["-O", "exit"]),
-                io::empty(),
-                CLOSE_TIMEOUT,
-            )?;
+            let exit = ssh::command(self.directory.path(), &["-O", "exit"]);
+            last_line(exit, io::empty(), CLOSE_TIMEOUT)?;
         }
         Ok(())
     }
 
+    /// Returns the command that runs `words` on the host, with the privileges that [`Self::become_root`] has selected.
     fn command(&self, words: &str) -> Command {
         let mut command = match (&self.remote.inventory, self.prefix) {
             (Some(inventory), None) => ansible::command(self.directory.path(), inventory, &self.remote.name),
@@ -138,20 +148,24 @@ impl Connection {
         command
     }
 
+    /// Runs a shell script on the host, and returns the last line of its stdout.
     fn script(&self, script: &str, input: impl Read + Send + 'static) -> anyhow::Result<String> {
-        last_line(
-            self.command(&format!("sh -c {}", shell_quoted(script))),
-            input,
-            TIMEOUT,
-        )
+        let command = self.command(&format!("sh -c {}", shell_quoted(script)));
+        last_line(command, input, TIMEOUT)
     }
 
+    /// Selects how all later commands run as root: directly, with sudo, or with Ansible's `become`.
     fn become_root(&mut self) -> anyhow::Result<()> {
-        if self.script("id -u", io::empty()).is_ok_and(|id| id == "0") {
+        let user_id = self.script("id -u", io::empty());
+        if user_id.is_ok_and(|id| id == "0") {
             return Ok(());
         }
+        // The SSH user is not known to be root. There is no terminal and stdin carries the request, so sudo must fail
+        // instead of prompting for a password.
         self.prefix = Some("sudo -n ");
         match self.script("true", io::empty()) {
+            // Ansible may have a password or another method for `become`, or a transport without a control socket. It
+            // is the last choice, because it runs a playbook for every command.
             Err(_) if self.remote.inventory.is_some() => self.prefix = None,
             Err(error) => bail!(
                 "cannot become root on {}: {}; allow the user to run sudo without a password and a terminal, connect \
@@ -167,13 +181,16 @@ impl Connection {
     /// Copies this program, or else checks that the operator has installed the same version.
     fn install(&mut self) -> anyhow::Result<()> {
         let Err(error) = self.upload() else { return Ok(()) };
-        let mut own = Command::new(env::current_exe()?);
-        own.arg("--version");
+        let mut version_command = Command::new(env::current_exe()?);
+        version_command.arg("--version");
+        // The installed program runs as root, so no other user may be able to replace it.
         let script = format!(
             "[ $(find -H /usr/local/bin {INSTALLED} {ONLY_ROOT_WRITES} | wc -l) = 2 ] && {INSTALLED} --version"
         );
+        let installed_version = self.script(&script, io::empty()).ok();
+        let own_version = last_line(version_command, io::empty(), TIMEOUT)?;
         ensure!(
-            self.script(&script, io::empty()).ok() == Some(last_line(own, io::empty(), TIMEOUT)?),
+            installed_version == Some(own_version),
             "kraft-bridge cannot run on {}: {}",
             self.remote.name,
             error_message(&error)
@@ -181,21 +198,12 @@ impl Connection {
         Ok(())
     }
 
+    /// Copies this program to the host, and checks that it runs there.
     fn upload(&mut self) -> anyhow::Result<()> {
         let program = File::open("/proc/self/exe").or_else(|_| File::open(env::current_exe()?))?;
-        let (bytes, fix) = (
-            program.metadata()?.len(),
-            format!("install a build of this version for that host as {INSTALLED}"),
-        );
-        let script = format!(
-            "echo $(uname -m) $(for d in $(find -H {DIRECTORIES} {ONLY_ROOT_WRITES} -writable 2>/dev/null); do \
-             [ $(($(stat -f -c '%a * %S' $d))) -le {bytes} ] || echo $d; done)"
-        );
-        let facts = self.script(&script, io::empty())?;
-        let (architecture, directories) = facts.split_once(' ').unwrap_or((&facts, ""));
-        let directory = DIRECTORIES
-            .split(' ')
-            .find(|it| directories.split(' ').contains(it));
+        let bytes = program.metadata()?.len();
+        let fix = format!("install a build of this version for that host as {INSTALLED}");
+        let (architecture, directory) = self.probe(bytes)?;
         self.copy = directory.map(|directory| format!("{directory}/.kraft-bridge-{:016x}", self.id));
         self.start_guard()?;
         ensure!(
@@ -210,6 +218,7 @@ impl Connection {
             )
         })?;
         let path = format!("{copy}/kraft-bridge");
+        // Only root can access the file until it is complete.
         let script =
             format!("mkdir -m 755 {copy} && umask 77 && cat >{path} && chmod 755 {path} && {path} --version");
         self.script(&script, program)
@@ -218,29 +227,47 @@ impl Connection {
         Ok(())
     }
 
+    /// Returns the host's architecture, and the first of [`DIRECTORIES`] that has more than `bytes` free and that only
+    /// root can change. Another user could otherwise replace the copy, which runs as root.
+    fn probe(&self, bytes: u64) -> anyhow::Result<(String, Option<&'static str>)> {
+        let script = format!(
+            "echo $(uname -m) $(for d in $(find -H {DIRECTORIES} {ONLY_ROOT_WRITES} -writable 2>/dev/null); do \
+             [ $(($(stat -f -c '%a * %S' $d))) -le {bytes} ] || echo $d; done)"
+        );
+        let facts = self.script(&script, io::empty())?;
+        let (architecture, usable) = facts.split_once(' ').unwrap_or((&facts, ""));
+        let directory = DIRECTORIES
+            .split(' ')
+            .find(|directory| usable.split(' ').contains(directory));
+        Ok((architecture.to_owned(), directory))
+    }
+
     fn start_guard(&mut self) -> io::Result<()> {
-        if self.prefix.is_some() {
-            let copy = self.copy.as_deref().unwrap_or_default();
-            let script = format!("trap 'rm -rf {copy}' EXIT; trap exit HUP TERM; read line");
-            let mut command = self.command(&format!("sh -c {}", shell_quoted(&script)));
-            command
-                .stdin(Stdio::piped())
-                .stdout(Stdio::null())
-                .stderr(Stdio::null());
-            self.guard = Some(command.process_group(0).spawn()?);
+        // A playbook cannot keep a shell's stdin open. Without a guard, `clean_up` removes the copy.
+        if self.prefix.is_none() {
+            return Ok(());
         }
+        let copy = self.copy.as_deref().unwrap_or_default();
+        let script = format!("trap 'rm -rf {copy}' EXIT; trap exit HUP TERM; read line");
+        let mut command = self.command(&format!("sh -c {}", shell_quoted(&script)));
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .process_group(0);
+        let guard = command.spawn()?;
+        self.guard = Some(guard);
         Ok(())
     }
 }
 
 /// Shortens the dynamic linker's list of missing symbol versions.
 fn explain(error: &str) -> String {
-    match error
+    let missing_versions = error
         .split("GLIBC_")
         .skip(1)
-        .filter_map(|rest| Some(rest.split_once('\'')?.0))
-        .max()
-    {
+        .filter_map(|rest| Some(rest.split_once('\'')?.0));
+    match missing_versions.max() {
         Some(version) => format!("this build needs glibc {version}, and the host's is older"),
         None => error.to_owned(),
     }

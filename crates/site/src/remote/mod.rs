@@ -30,6 +30,7 @@ use crate::process::{on_threads, wait};
 /// The timeout of the commands that have no `--hook-timeout`.
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(10);
 
+/// The connection to one host. Each host has its own lock, so that a slow host does not delay the others.
 type Slot = Arc<Mutex<Option<Connection>>>;
 static CONNECTIONS: Mutex<BTreeMap<Remote, Slot>> = Mutex::new(BTreeMap::new());
 
@@ -45,9 +46,13 @@ pub struct Remote {
 /// Closes all connections, which removes the copies of this program. A host also removes its copy when its SSH
 /// connection ends in any other way.
 pub fn disconnect() {
-    let slots = Vec::from_iter(std::mem::take(&mut *CONNECTIONS.lock()).into_values());
+    let connections = std::mem::take(&mut *CONNECTIONS.lock());
+    let slots = Vec::from_iter(connections.into_values());
     on_threads(usize::MAX, &slots, |slot| {
-        slot.lock().take().map(Connection::close)
+        let mut slot = slot.lock();
+        if let Some(connection) = slot.take() {
+            connection.close();
+        }
     });
 }
 
@@ -55,9 +60,11 @@ impl Remote {
     /// Returns true if the host runs Kafka or ZooKeeper, or a migration has changed it. Otherwise, nothing was copied
     /// to it.
     pub(crate) fn runs_kafka(&self) -> anyhow::Result<bool> {
-        match self.program(&self.slot(), true) {
+        let slot = self.slot();
+        match self.program(&slot, true) {
+            Ok(_) => Ok(true),
             Err(error) if error.is::<NoKafka>() => Ok(false),
-            result => result.map(|_| true),
+            Err(error) => Err(error),
         }
     }
 
@@ -74,13 +81,11 @@ impl Remote {
         timeout: Duration,
     ) -> anyhow::Result<T::Output> {
         let request = serde_json::to_string::<HostRequest>(&task.into())? + "\n";
-        let response = self.retrying(true, |mut command| {
+        let may_repeat = true;
+        let response = self.retrying(may_repeat, |mut command| {
             command.args(["run-task", "--host"]);
-            last_line(
-                command,
-                Cursor::new(request.clone()).chain(attachment()?),
-                timeout,
-            )
+            let input = Cursor::new(request.clone()).chain(attachment()?);
+            last_line(command, input, timeout)
         })?;
         let result: Result<_, String> =
             serde_json::from_str(&response).context("the output of the task is invalid")?;
@@ -90,41 +95,58 @@ impl Remote {
     /// Runs a task on a node's directories.
     pub(crate) fn deliver(&self, hosts: &Hosts<'_>, exchange: &Exchange<'_>) -> anyhow::Result<()> {
         // A change may still be running on the host after its connection has ended.
-        self.retrying(exchange.task.row().is_check, |command| {
-            hosts.run_task("", command, exchange)
-        })
+        let may_repeat = exchange.task.row().is_check;
+        self.retrying(may_repeat, |command| hosts.run_task("", command, exchange))
     }
 
-    /// Calls `run` with the command that starts kraft-bridge. A reboot can show only when the connection is next used.
+    /// Calls `run` with the command that starts kraft-bridge.
+    ///
+    /// A reboot may be detected only when the connection is next used. If the connection was lost and `may_repeat` is
+    /// true, `run` is therefore called once more, on a new connection.
     fn retrying<T>(&self, may_repeat: bool, run: impl Fn(Command) -> anyhow::Result<T>) -> anyhow::Result<T> {
         let slot = self.slot();
         let (command, id) = self.program(&slot, false)?;
-        run(command).or_else(|error| {
-            let is_intact = slot
-                .lock()
-                .as_mut()
-                .is_some_and(|it| it.id == id && it.responds());
-            match (is_intact, may_repeat) {
-                (true, _) => Err(error),
-                (false, true) => run(self.program(&slot, false)?.0),
-                (false, false) => Err(error.context(format!("the connection to {} was lost", self.name))),
-            }
-        })
+        let error = match run(command) {
+            Ok(output) => return Ok(output),
+            Err(error) => error,
+        };
+        if is_intact(&slot, id) {
+            return Err(error);
+        }
+        if !may_repeat {
+            return Err(error.context(format!("the connection to {} was lost", self.name)));
+        }
+        let (command, _) = self.program(&slot, false)?;
+        run(command)
     }
 
     fn slot(&self) -> Slot {
-        Arc::clone(CONNECTIONS.lock().entry(self.clone()).or_default())
+        let mut connections = CONNECTIONS.lock();
+        let slot = connections.entry(self.clone()).or_default();
+        Arc::clone(slot)
     }
 
-    /// Returns the command that starts kraft-bridge, and the id of its connection.
+    /// Returns the command that starts kraft-bridge as root, and the id of its connection. Connects if necessary.
     fn program(&self, slot: &Slot, requires_kafka: bool) -> anyhow::Result<(Command, u64)> {
         let mut slot = slot.lock();
         slot.take_if(|connection| !connection.is_open());
         let connection = match &mut *slot {
             Some(connection) => connection,
-            empty => empty.insert(Connection::open(self, requires_kafka)?),
+            empty => {
+                let opened = Connection::open(self, requires_kafka)?;
+                empty.insert(opened)
+            }
         };
         Ok((connection.program(), connection.id))
+    }
+}
+
+/// Returns true if `slot` still holds the connection with this `id`, and the host responds on that connection.
+fn is_intact(slot: &Slot, id: u64) -> bool {
+    let mut slot = slot.lock();
+    match slot.as_mut() {
+        Some(connection) if connection.id == id => connection.responds(),
+        _ => false,
     }
 }
 
@@ -165,9 +187,7 @@ fn last_line(
     input: impl Read + Send + 'static,
     timeout: Duration,
 ) -> anyhow::Result<String> {
-    Ok(output(command, input, timeout)?
-        .lines()
-        .next_back()
-        .unwrap_or_default()
-        .to_owned())
+    let stdout = output(command, input, timeout)?;
+    let line = stdout.lines().next_back().unwrap_or_default();
+    Ok(line.to_owned())
 }

@@ -47,28 +47,31 @@ pub(super) fn connect(destination: &str) -> anyhow::Result<TempDir> {
     })
 }
 
-/// Returns the user's own policy, which the library would override. It cannot ask about an unknown key.
+/// Returns the user's own policy, which the library would override. The policy `ask` becomes strict,
+/// because the connection cannot prompt for an unknown key.
 fn host_key_policy(destination: &str) -> anyhow::Result<KnownHosts> {
     let mut command = Command::new("ssh");
     command.args(["-G", destination]);
     let config =
         output(command, io::empty(), TIMEOUT).context("OpenSSH's client is missing or misconfigured")?;
-    Ok(
-        match config
-            .lines()
-            .find_map(|line| line.strip_prefix("stricthostkeychecking "))
-        {
-            Some("false" | "no") => KnownHosts::Accept,
-            Some("accept-new") => KnownHosts::Add,
-            _ => KnownHosts::Strict,
-        },
-    )
+    let policy = config
+        .lines()
+        .find_map(|line| line.strip_prefix("stricthostkeychecking "));
+    Ok(match policy {
+        Some("false" | "no") => KnownHosts::Accept,
+        Some("accept-new") => KnownHosts::Add,
+        _ => KnownHosts::Strict,
+    })
 }
 
+/// Returns the temporary directory, or `/tmp` if its path is too long for a socket.
 pub(super) fn socket_directory() -> PathBuf {
-    Some(env::temp_dir())
-        .filter(|it| it.as_os_str().len() <= SOCKET_DIRECTORY_BYTES_MAX)
-        .unwrap_or("/tmp".into())
+    let directory = env::temp_dir();
+    if directory.as_os_str().len() <= SOCKET_DIRECTORY_BYTES_MAX {
+        directory
+    } else {
+        PathBuf::from("/tmp")
+    }
 }
 
 pub(super) fn socket(directory: &Path) -> PathBuf {

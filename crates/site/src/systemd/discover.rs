@@ -44,7 +44,7 @@ impl Access {
             _ => None,
         };
         let host = destination.rsplit('@').next().unwrap_or(destination);
-        let user = first.and_then(|it| it.trim_start_matches("ssh://").rsplit_once('@'));
+        let user = first.and_then(|name| name.trim_start_matches("ssh://").rsplit_once('@'));
         user.map_or(destination.to_owned(), |(user, _)| format!("{user}@{host}"))
     }
 }
@@ -88,14 +88,16 @@ impl Discovery {
         let (names, inventory) = match &fleet.access {
             Access::Ssh(names) => (names.clone(), None),
             Access::Ansible { inventory, pattern } => {
-                (list_hosts(inventory, pattern)?, Some(inventory.clone()))
+                let names = list_hosts(inventory, pattern)?;
+                (names, Some(inventory.clone()))
             }
         };
         let named = names.into_iter().map(|name| Remote {
             name,
             inventory: inventory.clone(),
         });
-        let remotes = Vec::from_iter(named.chain(fleet.surveyed().map(|(_, it)| it.remote.clone())));
+        let recorded = fleet.surveyed().map(|(_, host)| host.remote.clone());
+        let remotes = Vec::from_iter(named.chain(recorded));
         let known = fleet
             .surveyed()
             .map(|(id, host)| (*id, (host.remote.clone(), host.process.unit.name.clone())));
@@ -120,7 +122,7 @@ impl Discovery {
     ///
     /// Fails unless they belong to exactly one cluster, and agree on it.
     pub fn add_named(&mut self) -> anyhow::Result<()> {
-        let brokers = found(&self.hosts).filter(|(_, it)| it.is_broker);
+        let brokers = found(&self.hosts).filter(|(_, node)| node.is_broker);
         let clusters = Vec::from_iter(brokers.unique_by(|(_, broker)| cluster_of(broker)));
         ensure!(
             !clusters.is_empty(),
@@ -139,10 +141,8 @@ impl Discovery {
         self.add_members()?;
         // During a migration, ZooKeeper does not list all brokers.
         let peers = self.fleet.brokers().flat_map(|(_, broker)| &broker.peers);
-        self.survey(
-            peers.filter_map(|host| self.by_name(host)).collect(),
-            NamedBy::Node,
-        );
+        let remotes = peers.filter_map(|host| self.by_name(host)).collect();
+        self.survey(remotes, NamedBy::Node);
         self.add_members()
     }
 
@@ -189,21 +189,13 @@ impl Discovery {
         let ids = BTreeSet::from_iter(earlier.chain(registered.keys()).copied());
         let is_member =
             |_: &Remote, node: &SurveyedNode| is_of_cluster(node, cluster_id) && ids.contains(&node.id);
-        let lacking = concurrently(&Vec::from_iter(registered), |(id, host)| {
-            let mut nodes =
-                found(&self.hosts).filter(|(remote, node)| node.id == **id && is_member(remote, node));
-            let is_there = |(remote, node)| self.is_known(remote, node) || has_address(remote, host);
-            Ok((!nodes.any(is_there)).then_some((**id, *host)))
-        });
+        let unlocated = self.unlocated_brokers(registered, is_member);
         // The host at a broker's address may have another process with that id.
-        let lacking = BTreeMap::from_iter(lacking.into_iter().flatten().flatten());
-        self.survey(
-            lacking.values().filter_map(|host| self.by_name(host)).collect(),
-            NamedBy::Node,
-        );
+        let remotes = unlocated.values().filter_map(|host| self.by_name(host)).collect();
+        self.survey(remotes, NamedBy::Node);
         let mut claims = self.claims(is_member);
         for claim in &mut claims {
-            claim.is_elsewhere = lacking
+            claim.is_elsewhere = unlocated
                 .get(&claim.id)
                 .is_some_and(|host| !has_name(&claim.host, host));
         }
@@ -211,6 +203,31 @@ impl Discovery {
         self.members(is_member)?;
         self.require_accepted(identity::unregistered(&claims, ports))?;
         self.add(is_member)?;
+        self.require_found(registered)
+    }
+
+    /// Returns the `registered` brokers that were found neither in a known unit nor on the host with their address.
+    fn unlocated_brokers<'a>(
+        &self,
+        registered: &'a BTreeMap<NodeId, Host>,
+        is_member: impl Fn(&Remote, &SurveyedNode) -> bool + Sync,
+    ) -> BTreeMap<NodeId, &'a Host> {
+        let results = concurrently(&Vec::from_iter(registered), |&(&id, host)| {
+            let candidates =
+                found(&self.hosts).filter(|(remote, node)| node.id == id && is_member(remote, node));
+            for (remote, node) in candidates {
+                // `has_address` may run a task on the host, which a known unit makes unnecessary.
+                if self.is_known(remote, node) || has_address(remote, host) {
+                    return Ok(None);
+                }
+            }
+            Ok(Some((id, host)))
+        });
+        results.into_iter().flatten().flatten().collect()
+    }
+
+    /// Fails unless the fleet has every `registered` broker.
+    fn require_found(&self, registered: &BTreeMap<NodeId, Host>) -> anyhow::Result<()> {
         let missing = registered
             .iter()
             .filter(|(id, _)| !self.fleet.brokers.contains_key(id));
@@ -220,13 +237,11 @@ impl Discovery {
                 self.problems(self.by_name(host))
             )
         });
-        let (problems, fix) = (
-            problems.collect_vec().join("\n"),
-            match self.fleet.access {
-                Access::Ssh(_) => "if SSH reaches its host under another name, add that to --ssh",
-                Access::Ansible { .. } => "its host must be in the inventory",
-            },
-        );
+        let problems = problems.collect_vec().join("\n");
+        let fix = match self.fleet.access {
+            Access::Ssh(_) => "if SSH reaches its host under another name, add that to --ssh",
+            Access::Ansible { .. } => "its host must be in the inventory",
+        };
         ensure!(problems.is_empty(), "{problems}\n{fix}");
         Ok(())
     }
@@ -257,44 +272,36 @@ impl Discovery {
     /// Copies the files of the stopped brokers that still have their own, and returns those brokers.
     /// It skips a file that cannot be read, like a lost host.
     pub fn read_stopped(&self) -> anyhow::Result<Vec<NodeId>> {
-        let mut read = Vec::new();
-        for (id, host) in self
+        let mut copied = Vec::new();
+        let stopped = self
             .fleet
             .brokers
             .iter()
-            .filter(|(id, _)| !self.running.contains(id))
-        {
-            if let Some(Ok(_)) = self.hosts.get(&host.remote)
-                && let Ok(Some(config)) = host.remote.run(ReadConfig(host.process.clone().into()), TIMEOUT)
-            {
-                update(&config_of(&self.directory, *id), &config.0)?;
-                read.push(*id);
+            .filter(|(id, _)| !self.running.contains(id));
+        for (id, host) in stopped {
+            if self.reached(&host.remote).is_none() {
+                continue;
             }
+            let task = ReadConfig(host.process.clone().into());
+            let Ok(Some(config)) = host.remote.run(task, TIMEOUT) else {
+                continue;
+            };
+            update(&config_of(&self.directory, *id), &config.0)?;
+            copied.push(*id);
         }
-        Ok(read)
+        Ok(copied)
     }
 
     /// Returns the host that has a name or an address. It is surveyed, which may have failed.
     pub(super) fn locate(&mut self, host: &str, origin: NamedBy) -> anyhow::Result<Remote> {
-        let reached = Vec::from_iter(
-            self.hosts
-                .iter()
-                .filter(|(_, it)| it.is_ok())
-                .map(|(remote, _)| remote),
-        );
-        let results = concurrently(&reached, |remote| remote.run(Locate(host.to_owned()), TIMEOUT));
-        let owners = reached
-            .into_iter()
-            .zip(results)
-            .filter(|(_, is_own)| matches!(is_own, Ok(true)));
-        let owner = owners.map(|(remote, _)| remote.clone()).exactly_one().ok();
+        let owner = self.owner_of(host);
         let named = self.hosts.keys().find(|remote| remote.name == host).cloned();
         let Some(direct) = named.or(self.by_name(host)) else {
             return owner.with_context(|| {
                 format!("no reachable host of the inventory has the address {host}; add it")
             });
         };
-        // A host can claim any address, so its claim counts only if that address leads to no other host.
+        // A host can claim any address, so its claim is accepted only if that address leads to no other host.
         let is_new = !self.hosts.contains_key(&direct);
         self.survey(vec![direct.clone()], origin);
         let boot_id = |remote| self.reached(remote).map(|surveyed| &surveyed.boot_id);
@@ -314,6 +321,23 @@ impl Discovery {
         Ok(direct)
     }
 
+    /// Returns the surveyed host that reports `address` as its own; `None` unless exactly one does.
+    fn owner_of(&self, address: &str) -> Option<Remote> {
+        let reached = Vec::from_iter(
+            self.hosts
+                .iter()
+                .filter(|(_, survey)| survey.is_ok())
+                .map(|(remote, _)| remote),
+        );
+        let results = concurrently(&reached, |remote| remote.run(Locate(address.to_owned()), TIMEOUT));
+        let owners = reached
+            .into_iter()
+            .zip(results)
+            .filter(|(_, is_own)| matches!(is_own, Ok(true)));
+        owners.map(|(remote, _)| remote.clone()).exactly_one().ok()
+    }
+
+    /// Returns the SSH destination for a host's name; `None` with Ansible, which reaches only the inventory's hosts.
     fn by_name(&self, host: &str) -> Option<Remote> {
         let access = &self.fleet.access;
         matches!(access, Access::Ssh(_)).then(|| Remote {
@@ -322,23 +346,14 @@ impl Discovery {
         })
     }
 
+    /// Surveys the hosts that were not contacted yet, and records the state or the error of each.
     fn survey(&mut self, remotes: Vec<Remote>, origin: NamedBy) {
         let new = Vec::from_iter(
             BTreeSet::from_iter(remotes)
                 .into_iter()
-                .filter(|it| !self.hosts.contains_key(it)),
+                .filter(|remote| !self.hosts.contains_key(remote)),
         );
-        let results = concurrently(&new, |remote| {
-            if origin == NamedBy::Node && !remote.runs_kafka()? {
-                return Ok(None);
-            }
-            let host = remote.run(Survey, TIMEOUT)?;
-            for node in &host.nodes {
-                let sizes = node.files.values().map(|content| content.0.len());
-                require_bounded(sizes).with_context(|| format!("node {}", node.id))?;
-            }
-            Ok(Some(host))
-        });
+        let results = concurrently(&new, |remote| survey_host(remote, origin));
         for (remote, result) in new.into_iter().zip(results) {
             if matches!(result, Ok(None)) {
                 self.refused.insert(remote.clone());
@@ -354,18 +369,15 @@ impl Discovery {
         let hosts = self
             .hosts
             .iter()
-            .filter(|(remote, _)| only.as_ref().is_none_or(|it| it == *remote));
+            .filter(|(remote, _)| only.as_ref().is_none_or(|only| only == *remote));
         let lines = hosts.filter_map(|(remote, host)| match host {
             Err(problem) if problem.contains(&remote.name) => Some(problem.clone()),
             Err(problem) => Some(format!("{}: {problem}", remote.name)),
             Ok(host) if !host.skipped.is_empty() => {
                 Some(format!("{}: {}", remote.name, host.skipped.join("; ")))
             }
-            Ok(host) => host
-                .nodes
-                .iter()
-                .all(|it| !it.is_broker)
-                .then(|| format!("{}: no broker is running", remote.name)),
+            Ok(host) if host.nodes.iter().any(|node| node.is_broker) => None,
+            Ok(_) => Some(format!("{}: no broker is running", remote.name)),
         });
         lines
             .map(|line| format!("\n{}", line.split_whitespace().join(" ")))
@@ -373,13 +385,28 @@ impl Discovery {
     }
 }
 
+/// Surveys a host. Returns `None` if only a node has named the host, and it runs neither Kafka nor ZooKeeper.
+fn survey_host(remote: &Remote, origin: NamedBy) -> anyhow::Result<Option<Surveyed>> {
+    // A node can name any host, so its report alone must not get this program copied there and run as root.
+    if origin == NamedBy::Node && !remote.runs_kafka()? {
+        return Ok(None);
+    }
+    let host = remote.run(Survey, TIMEOUT)?;
+    for node in &host.nodes {
+        let sizes = node.files.values().map(|content| content.0.len());
+        require_bounded(sizes).with_context(|| format!("node {}", node.id))?;
+    }
+    Ok(Some(host))
+}
+
+/// Returns the nodes of all surveyed hosts, each with its host.
 pub(super) fn found(
     hosts: &BTreeMap<Remote, Result<Surveyed, String>>,
 ) -> impl Iterator<Item = (&Remote, &SurveyedNode)> {
     hosts.iter().flat_map(|(remote, host)| {
         host.iter()
-            .flat_map(|it| &it.nodes)
-            .map(move |broker| (remote, broker))
+            .flat_map(|surveyed| &surveyed.nodes)
+            .map(move |node| (remote, node))
     })
 }
 

@@ -20,12 +20,13 @@ impl Discovery {
         let is_selected =
             |remote: &Remote, node: &SurveyedNode| members.contains(&(remote.clone(), node.pid));
         if let Some(finding) = identity::contradiction(&self.claims(is_selected)) {
-            // It lists all nodes so far, and replaces the earlier list.
+            // The finding lists all nodes so far, and replaces the earlier list.
             self.findings.retain(|earlier| earlier.path != finding.path);
             self.require_accepted(vec![finding])?;
         }
         for (remote, node) in found(&self.hosts).filter(|(remote, node)| is_selected(remote, node)) {
-            if self.running.insert(node.id) {
+            let is_new = self.running.insert(node.id);
+            if is_new {
                 self.fleet.add_node(&self.directory, remote, node)?;
             }
         }
@@ -46,14 +47,14 @@ impl Discovery {
         });
         let candidates = candidates.sorted_by_key(|(_, node)| node.id).collect_vec();
         let mut members = Vec::new();
-        for same in candidates.chunk_by(|one, other| one.1.id == other.1.id) {
-            let earlier = same
+        for claimants in candidates.chunk_by(|(_, one), (_, other)| one.id == other.id) {
+            let earlier = claimants
                 .iter()
                 .find(|(remote, node)| self.is_added(remote, node) || has_unit(&self.known, remote, node));
-            let (remote, node) = *earlier.unwrap_or(&same[0]);
+            let (remote, node) = *earlier.unwrap_or(&claimants[0]);
             // One host can have several names.
-            let is_other = |other: &SurveyedNode| (other.pid, &other.config) != (node.pid, &node.config);
-            if let Some((other_remote, other)) = same.iter().find(|(_, other)| is_other(other)) {
+            let is_other = |other: &SurveyedNode| other.pid != node.pid || other.config != node.config;
+            if let Some((other_remote, other)) = claimants.iter().find(|(_, other)| is_other(other)) {
                 bail!(
                     "{} and {} have the same id; stop the one that is not part of the cluster",
                     self.claim(remote, node),

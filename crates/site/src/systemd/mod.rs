@@ -84,14 +84,18 @@ impl Fleet {
     /// Reads the hosts of a plan; `None` unless it was created with `--ssh` or `--ansible`.
     pub fn load(plan: &Plan) -> anyhow::Result<Option<Fleet>> {
         let path = plan.hosts().join(FLEET);
-        let read =
-            || read_json(&path)?.with_context(|| format!("{} is missing; create a new plan", path.display()));
-        plan.has_hosts().then(read).transpose()
+        if !plan.has_hosts() {
+            return Ok(None);
+        }
+        let fleet =
+            read_json(&path)?.with_context(|| format!("{} is missing; create a new plan", path.display()))?;
+        Ok(Some(fleet))
     }
 
     /// Writes the fleet. Returns true if it has changed.
     pub fn save(&self, directory: &Path) -> anyhow::Result<bool> {
-        Ok(update(&directory.join(FLEET), &serde_json::to_vec_pretty(self)?)?)
+        let json = serde_json::to_vec_pretty(self)?;
+        Ok(update(&directory.join(FLEET), &json)?)
     }
 
     /// Replaces the named hosts. All nodes follow an inventory that has moved, or a user that has changed.
@@ -100,12 +104,13 @@ impl Fleet {
     ///
     /// Fails for a change between SSH and Ansible, which have different names for a host.
     pub fn set_access(&mut self, access: Access) -> anyhow::Result<()> {
-        let remotes = self
+        let surveyed = self
             .brokers
             .values_mut()
             .chain(self.adopted.values_mut())
-            .map(|it| &mut it.remote);
-        for remote in remotes.chain(self.controllers.values_mut().map(|it| &mut it.remote)) {
+            .map(|host| &mut host.remote);
+        let controllers = self.controllers.values_mut().map(|host| &mut host.remote);
+        for remote in surveyed.chain(controllers) {
             match (&mut remote.inventory, &access) {
                 (Some(old), Access::Ansible { inventory, .. }) => old.clone_from(inventory),
                 (None, Access::Ssh(_)) => remote.name = access.with_user(&remote.name),
@@ -139,7 +144,7 @@ impl Fleet {
 
     /// Returns true if a plan for hosts has started one of the brokers, and has recorded all others on its host.
     pub fn has_peers(&self) -> bool {
-        self.brokers().any(|(_, it)| !it.peers.is_empty())
+        self.brokers().any(|(_, broker)| !broker.peers.is_empty())
     }
 
     fn surveyed(&self) -> impl Iterator<Item = (&NodeId, &BrokerHost)> {
@@ -156,7 +161,8 @@ impl Fleet {
     /// Unpacks a release into an empty directory of this host, and returns its home.
     pub fn unpack(&self, plan: &Plan, program: Program, directory: &Path) -> anyhow::Result<PathBuf> {
         let archive = self.archive(plan, program)?;
-        archive.unpack(open(archive)?, directory)
+        let file = open(archive)?;
+        archive.unpack(file, directory)
     }
 
     /// Adds or updates a node, and writes the copies of its files.
@@ -170,11 +176,12 @@ impl Fleet {
         } else {
             &mut self.adopted
         };
-        // A rollback needs the process from before the drop-in.
-        let known = nodes
-            .remove(&found.id)
-            .filter(|it| it.remote == *remote && found.broker.unit.has_drop_in);
-        let process = known.map_or_else(|| found.broker.clone(), |it| it.process);
+        let previous = nodes.remove(&found.id);
+        let process = match previous {
+            // A rollback needs the process from before the drop-in.
+            Some(host) if host.remote == *remote && found.broker.unit.has_drop_in => host.process,
+            _ => found.broker.clone(),
+        };
         let files = found.files.keys().cloned().collect();
         nodes.insert(
             found.id,

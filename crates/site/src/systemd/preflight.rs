@@ -18,6 +18,7 @@ use super::{BrokerHost, Fleet, open};
 use crate::process::concurrently;
 use crate::remote::TIMEOUT;
 
+/// A node with a program that it runs, and the stage of its configuration.
 type Launch<'a> = (&'a Node, Program, Stage);
 
 /// The paths that were or will be written on each host, and the users that are created there.
@@ -52,30 +53,26 @@ impl Fleet {
         let mut changes = HostChanges::default();
         let mut findings = Vec::from_iter(self.added_jars());
         for (_, BrokerHost { remote, process, .. }) in self.surveyed() {
-            findings.extend(
-                process
-                    .unit
-                    .doubts
-                    .iter()
-                    .map(|it| Code::UnitNeedsReview.at(&remote.name, format!("{}: {it}", process.unit.name))),
-            );
+            for doubt in &process.unit.doubts {
+                let problem = format!("{}: {doubt}", process.unit.name);
+                findings.push(Code::UnitNeedsReview.at(&remote.name, problem));
+            }
         }
         findings.extend(self.withheld_code(plan, launches.clone()));
-        for (host, (node, ..), readiness) in self.check(plan, launches, TIMEOUT) {
+        let checked = self.check(plan, launches, TIMEOUT);
+        for (host, (node, ..), readiness) in checked {
             if let Ok((_, stop)) = self.place(plan, node) {
                 changes.add_node(&host, node, &stop.unit, &readiness);
             }
-            findings.extend(
-                readiness
-                    .problem
-                    .map(|problem| Code::HostNotReady.at(&host, problem)),
-            );
+            if let Some(problem) = readiness.problem {
+                findings.push(Code::HostNotReady.at(&host, problem));
+            }
             changes.add(&host, readiness.paths);
         }
         (findings.into_iter().sorted().dedup().collect(), changes)
     }
 
-    /// Reports the code of a broker that controllers on other hosts get only with the operator's consent. A launch
+    /// Reports the code of a broker that controllers on other hosts get only if the operator accepts it. A launch
     /// without a definition is left to [`Fleet::check`].
     pub(super) fn withheld_code<'a>(
         &self,
@@ -103,22 +100,20 @@ impl Fleet {
         let results = concurrently(&Vec::from_iter(hosts.values()), |launches| {
             self.check_host(plan, launches, timeout)
         });
-        let checked = hosts
-            .into_iter()
-            .zip(results)
-            .flat_map(|((host, launches), result)| {
-                let failed = |error| {
-                    vec![Readiness {
-                        problem: Some(error_message(&error)),
-                        ..Readiness::default()
-                    }]
-                };
-                launches
-                    .into_iter()
-                    .zip(result.unwrap_or_else(failed))
-                    .map(move |(launch, it)| (host.clone(), launch, it))
+        let mut checked = Vec::new();
+        for ((host, launches), result) in hosts.into_iter().zip(results) {
+            // The failure of a whole host is reported once, with its first launch.
+            let outcomes = result.unwrap_or_else(|error| {
+                vec![Readiness {
+                    problem: Some(error_message(&error)),
+                    ..Readiness::default()
+                }]
             });
-        checked.collect()
+            for (launch, readiness) in launches.into_iter().zip(outcomes) {
+                checked.push((host.clone(), launch, readiness));
+            }
+        }
+        checked
     }
 
     fn check_host(
@@ -127,18 +122,22 @@ impl Fleet {
         launches: &[Launch<'_>],
         timeout: Duration,
     ) -> anyhow::Result<Vec<Readiness>> {
-        let definitions = launches
-            .iter()
-            .map(|(node, program, stage)| self.definition(plan, node, *program, *stage));
-        let (definitions, (remote, _)): (Vec<_>, _) =
-            (definitions.try_collect()?, self.place(plan, launches[0].0)?);
+        let mut definitions = Vec::new();
+        for &(node, program, stage) in launches {
+            let definition = self.definition(plan, node, program, stage)?;
+            definitions.push(definition);
+        }
+        let (first_node, ..) = launches[0];
+        let (remote, _) = self.place(plan, first_node)?;
         let mut results = remote.run(Check(definitions.clone()), timeout)?;
         anyhow::ensure!(
             results.len() == launches.len(),
             "the output of the task is incomplete"
         );
         for (definition, readiness) in definitions.iter().zip(&mut results) {
-            if let (Software::Release(archive), true) = (&definition.software, readiness.lacks_software)
+            // The installation sends the archive from this host, so it must be readable here.
+            if let Software::Release(archive) = &definition.software
+                && readiness.lacks_software
                 && let Err(error) = open(archive)
             {
                 readiness.problem = Some(error_message(&error));
@@ -149,7 +148,7 @@ impl Fleet {
 
     fn added_jars(&self) -> impl Iterator<Item = Finding> {
         self.surveyed()
-            .filter(|(_, it)| !it.process.added_jars.is_empty())
+            .filter(|(_, host)| !host.process.added_jars.is_empty())
             .map(|(_, host)| {
                 let names = host
                     .process
@@ -177,7 +176,7 @@ impl HostChanges {
     }
 
     fn add_node(&mut self, host: &str, node: &Node, unit: &str, readiness: &Readiness) {
-        // A host that was not reached has not named the user.
+        // A host that was not reached has not reported the user.
         if !readiness.user.is_empty() {
             let changes = self.0.entry(host.to_owned()).or_default();
             let service = Service {
@@ -185,9 +184,9 @@ impl HostChanges {
                 user: readiness.user.clone(),
             };
             changes.nodes.insert(node.id, service);
-            changes
-                .users
-                .extend(readiness.lacks_user.then(|| readiness.user.clone()));
+            if readiness.lacks_user {
+                changes.users.insert(readiness.user.clone());
+            }
         }
     }
 }
@@ -205,12 +204,12 @@ impl fmt::Display for HostChanges {
                 Escaped(host),
                 Escaped(&services.format(", ").to_string())
             )?;
-            paths
-                .iter()
-                .try_for_each(|path| writeln!(f, "    {}", Escaped(&path.to_string_lossy())))?;
-            users
-                .iter()
-                .try_for_each(|user| writeln!(f, "    the system user {}", Escaped(user)))?;
+            for path in paths {
+                writeln!(f, "    {}", Escaped(&path.to_string_lossy()))?;
+            }
+            for user in users {
+                writeln!(f, "    the system user {}", Escaped(user))?;
+            }
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! The site of a plan that was created with `--ssh` or `--ansible`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
@@ -39,7 +40,9 @@ impl<'a> Systemd<'a> {
         &self,
         services: &[&Service<'_>],
     ) -> anyhow::Result<BTreeMap<(NodeId, Program), Readiness>> {
-        let launches = services.iter().map(|it| (it.node, it.program, it.stage));
+        let launches = services
+            .iter()
+            .map(|service| (service.node, service.program, service.stage));
         for finding in self.fleet.withheld_code(self.hosts.plan, launches.clone()) {
             ensure!(
                 finding.severity != Severity::Blocker,
@@ -53,45 +56,33 @@ impl<'a> Systemd<'a> {
             .check(self.hosts.plan, launches, self.hosts.supervisor.timeout);
         let problems = checked
             .iter()
-            .filter_map(|(host, _, it)| Some(format!("{host}: {}", it.problem.as_ref()?)));
+            .filter_map(|(host, _, readiness)| Some(format!("{host}: {}", readiness.problem.as_ref()?)));
         let problems = problems.unique().join("\n");
         ensure!(problems.is_empty(), problems);
         Ok(checked
             .into_iter()
-            .map(|(_, (node, program, _), it)| ((node.id, program), it))
+            .map(|(_, (node, program, _), readiness)| ((node.id, program), readiness))
             .collect())
     }
 
     fn install_one(&self, service: &Service<'_>, lacks_software: bool) -> anyhow::Result<()> {
-        let (plan, node, timeout) = (self.hosts.plan, service.node, self.hosts.supervisor.timeout);
-        let (definition, mut copies) = (
-            self.fleet
-                .definition(plan, node, service.program, service.stage)?,
-            BTreeMap::new(),
-        );
-        if let Role::Controller(controller) = &definition.role {
-            for path in controller.copies.iter().flatten() {
-                copies.insert(
-                    path.clone(),
-                    Content(read(&copy_of(
-                        &plan.hosts(),
-                        self.fleet.template_id(plan, node),
-                        path,
-                    ))?),
-                );
-            }
-        }
-        let (remote, task) = (
-            self.fleet.place(plan, node)?.0,
-            Install {
-                definition: definition.clone().into(),
-                copies,
-            },
-        );
+        let plan = self.hosts.plan;
+        let node = service.node;
+        let timeout = self.hosts.supervisor.timeout;
+        let definition = self
+            .fleet
+            .definition(plan, node, service.program, service.stage)?;
+        let copies = self.read_copies(node, &definition.role)?;
+        let (remote, _) = self.fleet.place(plan, node)?;
+        let task = Install {
+            definition: definition.clone().into(),
+            copies,
+        };
         match &definition.software {
             Software::Release(archive) if lacks_software => {
                 remote.run_with(task, || open(archive), timeout)?
             }
+            // A dedicated controller may also need its user, its directories and its copies.
             _ if lacks_software || node.broker.is_none() => remote.run(task, timeout)?,
             _ => {}
         }
@@ -99,20 +90,34 @@ impl<'a> Systemd<'a> {
         Ok(())
     }
 
+    /// Reads the plan's copies of the broker's files that a controller on another host needs.
+    fn read_copies(&self, node: &Node, role: &Role) -> anyhow::Result<BTreeMap<PathBuf, Content>> {
+        let plan = self.hosts.plan;
+        let mut copies = BTreeMap::new();
+        if let Role::Controller(controller) = role {
+            for path in controller.copies.iter().flatten() {
+                let copy = copy_of(&plan.hosts(), self.fleet.template_id(plan, node), path);
+                let content = Content(read(&copy)?);
+                copies.insert(path.clone(), content);
+            }
+        }
+        Ok(copies)
+    }
+
     fn control_one(&self, verb: Verb, service: &Service<'_>) -> anyhow::Result<()> {
-        let (plan, node, timeout) = (self.hosts.plan, service.node, self.hosts.supervisor.timeout);
+        let plan = self.hosts.plan;
+        let node = service.node;
+        let timeout = self.hosts.supervisor.timeout;
         let (remote, stop) = self.fleet.place(plan, node)?;
         service.log(plan, verb)?;
         match verb {
             Verb::Stop => remote.run(stop, timeout),
-            Verb::Start => remote.run(
-                Start(
-                    self.fleet
-                        .definition(plan, node, service.program, service.stage)?
-                        .into(),
-                ),
-                timeout,
-            ),
+            Verb::Start => {
+                let definition = self
+                    .fleet
+                    .definition(plan, node, service.program, service.stage)?;
+                remote.run(Start(definition.into()), timeout)
+            }
         }
     }
 }
@@ -120,22 +125,26 @@ impl<'a> Systemd<'a> {
 impl Site for Systemd<'_> {
     fn install(&self, services: &[Service<'_>]) -> anyhow::Result<()> {
         let key = |service: &Service<'_>| (service.node.id, service.program);
+        let is_installed = |service: &Service<'_>| self.installed.lock().contains(&key(service));
         let new = Vec::from_iter(
             services
                 .iter()
-                .filter(|it| !self.installed.lock().contains(&key(it)))
-                .sorted_by_key(|it| key(it))
+                .filter(|service| !is_installed(service))
+                .sorted_by_key(|service| key(service))
                 .dedup_by(|one, other| key(one) == key(other)),
         );
         let ready = self.require_ready(&new)?;
         // sshd allows ten sessions on a connection, so the programs of a node are installed in turn.
         let groups = Vec::from_iter(new.chunk_by(|one, other| one.node == other.node));
-        require_all(concurrently(&groups, |group| {
-            group.iter().try_for_each(|it| {
-                self.install_one(it, ready[&key(it)].lacks_software)
-                    .with_context(|| title(it.node))
-            })
-        }))
+        let results = concurrently(&groups, |group| {
+            for service in *group {
+                let lacks_software = ready[&key(service)].lacks_software;
+                self.install_one(service, lacks_software)
+                    .with_context(|| title(service.node))?;
+            }
+            Ok(())
+        });
+        require_all(results)
     }
 
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
@@ -143,45 +152,48 @@ impl Site for Systemd<'_> {
         if verb == Verb::Start {
             self.install(services)?;
         }
-        require_all(on_threads(usize::MAX, services, |it| {
-            self.control_one(verb, it).with_context(|| title(it.node))
-        }))
+        let results = on_threads(usize::MAX, services, |service| {
+            self.control_one(verb, service)
+                .with_context(|| title(service.node))
+        });
+        require_all(results)
     }
 
     fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
         let ready = self.require_ready(&Vec::from_iter(services))?;
-        for key in ready
-            .iter()
-            .filter(|(_, it)| it.lacks_software)
-            .map(|(key, _)| key)
-        {
-            self.installed.lock().remove(key);
+        for (key, readiness) in &ready {
+            if readiness.lacks_software {
+                self.installed.lock().remove(key);
+            }
         }
-        Ok(services
-            .iter()
-            .map(|it| Some(ready.get(&(it.node.id, it.program))?.command.clone()))
-            .collect())
+        let commands = services.iter().map(|service| {
+            let readiness = ready.get(&(service.node.id, service.program))?;
+            Some(readiness.command.clone())
+        });
+        Ok(commands.collect())
     }
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
-        Ok(concurrently(exchanges, |it| {
-            self.fleet
-                .place(self.hosts.plan, it.node)?
-                .0
-                .deliver(&self.hosts, it)
+        Ok(concurrently(exchanges, |exchange| {
+            let (remote, _) = self.fleet.place(self.hosts.plan, exchange.node)?;
+            remote.deliver(&self.hosts, exchange)
         }))
     }
 
     /// A lost host, which can be the reason for a rollback, is only reported.
     fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
-        let (plan, mut changes, mut findings) = (self.hosts.plan, HostChanges::default(), Vec::new());
+        let plan = self.hosts.plan;
         let results = concurrently(&plan.manifest.nodes, |node| {
-            let (remote, node) = self.fleet.place(plan, node)?;
-            Ok((
-                remote,
-                remote.run(Finish { node, uses_zookeeper }, self.hosts.supervisor.timeout)?,
-            ))
+            let (remote, stop) = self.fleet.place(plan, node)?;
+            let task = Finish {
+                node: stop,
+                uses_zookeeper,
+            };
+            let paths = remote.run(task, self.hosts.supervisor.timeout)?;
+            Ok((remote, paths))
         });
+        let mut changes = HostChanges::default();
+        let mut findings = Vec::new();
         for (node, result) in plan.manifest.nodes.iter().zip(results) {
             match result {
                 Ok((remote, paths)) => changes.add(&remote.name, paths),

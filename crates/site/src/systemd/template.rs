@@ -45,10 +45,11 @@ impl Fleet {
             process: broker.process.clone(),
             finding: None,
         };
-        let controller = self.controllers.get(&node.id);
-        if !controller
-            .is_some_and(|place| place.is_restricted && place.remote != broker.remote && id != node.id)
-        {
+        let is_restricted = self
+            .controllers
+            .get(&node.id)
+            .is_some_and(|place| place.is_restricted && place.remote != broker.remote && id != node.id);
+        if !is_restricted {
             return Ok(template);
         }
         let file = Properties::read(&plan.config(node, stage))?;
@@ -57,7 +58,8 @@ impl Fleet {
                 .map(|(key, value)| (key.to_owned(), value.to_owned())),
         );
         let restricted = broker.process.restricted(&settings);
-        let (mut required, mut omitted) = (restricted.required, Vec::new());
+        let mut required = restricted.required;
+        let mut omitted = Vec::new();
         if program != Program::KraftBridge {
             let plugins = broker
                 .process
@@ -66,34 +68,28 @@ impl Fleet {
                 .map(|path| path.display().to_string());
             omitted = restricted.omitted;
             if needs_plugins(&settings) {
-                &mut required
+                required.extend(plugins);
             } else {
-                &mut omitted
+                omitted.extend(plugins);
             }
-            .extend(plugins);
         }
-        let (is_required, parts) = (!required.is_empty(), required.iter().chain(&omitted).join(", "));
+        let parts = required.iter().chain(&omitted).join(", ");
         let finding = |verb: &str| {
             let problem = format!("controller {} {verb} {parts} of broker {id}", node.id);
             Code::CodeFromBroker.at(node.host.to_string(), problem)
         };
         let accepted = finding("will run with");
-        if !parts.is_empty()
-            && plan
-                .manifest
-                .accepted
-                .iter()
-                .any(|acceptance| acceptance.covers(&accepted))
-        {
+        let mut acceptances = plan.manifest.accepted.iter();
+        if !parts.is_empty() && acceptances.any(|acceptance| acceptance.covers(&accepted)) {
             template.finding = Some(accepted.with_severity(Severity::Info));
             return Ok(template);
         }
         template.process = restricted.broker;
-        template.finding = if is_required {
-            Some(finding("needs"))
-        } else {
-            (!parts.is_empty()).then(|| finding("will run without").with_severity(Severity::Warning))
-        };
+        if !required.is_empty() {
+            template.finding = Some(finding("needs"));
+        } else if !parts.is_empty() {
+            template.finding = Some(finding("will run without").with_severity(Severity::Warning));
+        }
         Ok(template)
     }
 }
