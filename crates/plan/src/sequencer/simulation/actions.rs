@@ -57,6 +57,8 @@ pub(super) struct Context {
     pub(super) is_rollback: bool,
     /// True in a revert or its undo, which announce an outage instead of avoiding it.
     pub(super) is_revert: bool,
+    /// True for the stop of brokers that are about to delete data. Only the availability of partitions yields to it.
+    pub(super) is_halt: bool,
     /// The brokers that were not live. They can become live before a late stop takes effect.
     pub(super) down: Vec<NodeId>,
 }
@@ -87,7 +89,7 @@ impl Cluster {
 
     fn stop_together(&mut self, nodes: &[NodeId], context: &Context) {
         self.hold(nodes, context);
-        let is_rolling = self.manifest.method == Method::Online && !context.is_revert;
+        let is_rolling = self.manifest.method == Method::Online && !context.is_revert && !context.is_halt;
         let mut partitions = self.partitions.iter();
         let is_shared = partitions.any(|it| it.replicas.iter().filter(|id| nodes.contains(id)).count() > 1);
         self.check(!(is_rolling && is_shared), Violation::SharedPartition);
@@ -98,7 +100,7 @@ impl Cluster {
         if context.is_revert {
             return self.stop_for_revert(node);
         }
-        if self.is_serving(node) {
+        if self.is_serving(node) && !context.is_halt {
             self.check_partitions(node, context);
         }
         let had_majority = self.has_majority();

@@ -198,6 +198,7 @@ impl Driver {
             {
                 sequencer.close_terminal();
             }
+            self.context.is_halt = matches!(next, Input::Harmful(..));
             let mut effects = sequencer.step(Timestamp(self.cluster.now), next);
             let is_last = |effect: &Effect| !matches!(effect, Effect::Record(_) | Effect::Report(_));
             assert_eq!(effects.iter().position(is_last), Some(effects.len() - 1));

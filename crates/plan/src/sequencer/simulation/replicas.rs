@@ -7,7 +7,7 @@ use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
 use crate::Method;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal};
+use crate::sequencer::{Action, Check, Effect, Goal};
 
 /// Returns the recordings, stops and comparisons of broker 1.
 fn events(driver: &Driver) -> String {
@@ -65,15 +65,13 @@ fn spreading_loss_stops_the_broker_in_every_goal() {
         }
         driver.damaged = Some(NodeId(2));
         for _ in 0..2 {
-            let ending = format!("{:?}", driver.run(goal));
+            let ending = format!("{:?}", driver.finish(goal));
             assert!(
                 ending.contains("the stop of broker 2;"),
                 "{method:?} {goal:?}: {ending}"
             );
             assert!(!driver.cluster.is_listening(NodeId(2)));
             assert!(!driver.position().unchecked.contains(&NodeId(2)));
-            // That stop passes no gate.
-            driver.cluster.violation = None;
         }
         driver.damaged = None;
         driver.assert_reaches(goal);
@@ -84,11 +82,7 @@ fn spreading_loss_stops_the_broker_in_every_goal() {
 fn spreading_loss_is_found_before_the_broker_has_caught_up() {
     let mut driver = Driver::standard(Method::Online);
     driver.damaged = Some(NodeId(2));
-    // The stop passes no gate, so the invariants do not apply.
-    assert!(matches!(
-        driver.run(Goal::Migrate),
-        Ok(Some(Ending::Failed { .. }))
-    ));
+    driver.fail(Goal::Migrate);
     let last = driver.effects.iter().rfind(|it| matches!(it, Effect::Check(_)));
     assert!(matches!(last, Some(Effect::Check(Check::LogStarts(_)))));
 }

@@ -159,7 +159,7 @@ fn shorter_retention_stops_the_broker_in_every_goal() {
         }
         for goal in goals {
             driver.cluster.settings.harmful = Some(NodeId(2));
-            let ending = format!("{:?}", driver.run(goal));
+            let ending = format!("{:?}", driver.finish(goal));
             assert!(
                 ending.contains("broker 2 started with a shorter retention"),
                 "{ending}"
@@ -172,11 +172,9 @@ fn shorter_retention_stops_the_broker_in_every_goal() {
             assert!(since_check.all(|it| !matches!(it, Effect::Sleep(_) | Effect::Observe(_))));
             assert!(!driver.cluster.is_listening(NodeId(2)));
 
-            // That stop passes no gate.
-            (driver.cluster.settings.harmful, driver.cluster.violation) = (None, None);
-            let ending = driver.run(goal).unwrap();
+            driver.cluster.settings.harmful = None;
+            let ending = driver.finish(goal);
             assert_eq!(driver.position().next, None, "{ending:?}");
-            assert_eq!(driver.cluster.violation, None);
         }
     }
 }
@@ -187,7 +185,7 @@ fn stop_of_a_harmful_broker_does_not_hide_a_failed_start() {
     driver.cluster.restarts.is_watched = true;
     driver.cluster.settings.harmful = Some(NodeId(1));
     driver.cluster.broken = Some((NodeId(2), Stage::Final));
-    let ending = format!("{:?}", driver.run(Goal::Migrate));
+    let ending = format!("{:?}", driver.finish(Goal::Migrate));
     assert!(ending.contains("broker 1 started with a shorter"), "{ending}");
     assert!(ending.contains("node 2 exited during its start"), "{ending}");
 }
