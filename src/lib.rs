@@ -42,12 +42,12 @@ mod workflows;
 pub use kraft_bridge_admin::{QuorumUri, QuorumUriError};
 pub use kraft_bridge_config::View;
 pub use kraft_bridge_diagnostics::{Acceptance, AcceptanceError};
+pub use kraft_bridge_guard::data::{DataCheckOptions, PlanInputs};
 pub use kraft_bridge_metadata::release::Release;
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};
 pub use kraft_bridge_node::migrate::{
     Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate,
 };
-pub use kraft_bridge_observe::data_check::{DataCheckOptions, PlanInputs};
 pub use kraft_bridge_observe::source::Source;
 
 pub use self::workflows::{MigrationMethod, PreflightOutput, ShadowStatus, VerifyOptions, preflight, verify};

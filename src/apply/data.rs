@@ -15,13 +15,13 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, replace};
+use kraft_bridge_guard::data::{DataChecker, Listing, Listings};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::offsets_file;
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_node::task::{ListSegments, Recorded};
-use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Method, Node, Plan};

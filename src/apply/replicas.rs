@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, rename};
-use kraft_bridge_observe::data_check::{BrokerRecord, Listing, Restart};
+use kraft_bridge_guard::data::{BrokerRecord, Listing, Restart};
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Input};
 use kraft_bridge_plan::{Method, Plan};

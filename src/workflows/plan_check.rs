@@ -8,12 +8,12 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
 };
+use kraft_bridge_guard::data::DataCheckOptions;
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, has_exited};
 use kraft_bridge_observe::cluster::{describe_nodes, unapplied_settings};
-use kraft_bridge_observe::data_check::DataCheckOptions;
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
 use kraft_bridge_plan::clients::{Assessment, topic_findings};

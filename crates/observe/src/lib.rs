@@ -1,8 +1,6 @@
-//! Observes a cluster: its metadata in ZooKeeper and in KRaft, its health, and its data. The only request that changes it
-//! restores lost log start offsets.
+//! Observes a cluster: its metadata in ZooKeeper and in KRaft, and its health. No request changes the cluster.
 
 pub mod cluster;
-pub mod data_check;
 pub mod journal;
 pub mod metadata;
 pub mod source;

@@ -18,13 +18,13 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_files::atomic_file::{self, sync_parent};
+use kraft_bridge_guard::data::{check_reverted, reverted_topics};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_node::revert::{CommittedMetadata, MetadataExport, export_file, receipt_file};
 use kraft_bridge_node::task;
 use kraft_bridge_node::task::revert::{DirectoryChanges, RevertInput, exports};
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
-use kraft_bridge_observe::data_check::{check_reverted, reverted_topics};
 use kraft_bridge_plan::sequencer::{Entry, Progress, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;

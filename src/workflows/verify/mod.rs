@@ -8,14 +8,14 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::{ClientConfig, View};
+use kraft_bridge_guard::data::{DataCheckOptions, DataChecker, not_requested};
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::wall;
-use kraft_bridge_observe::data_check::{DataCheckOptions, DataChecker};
+use kraft_bridge_observe::default_compare_options;
 use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_observe::source::{Source, SourceLocation, decoder};
-use kraft_bridge_observe::{data_check, default_compare_options};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_terminal::progress::Progress;
 
@@ -84,7 +84,7 @@ impl VerifyOptions {
         let mut report = verification.run_once(options)?;
         match data {
             Some(data) => data.run(verification.source(), options, self.settle, &mut report)?,
-            None => report.notices.push(data_check::not_requested()),
+            None => report.notices.push(not_requested()),
         }
         Ok(report)
     }

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_guard::data::{Baseline, PartitionBaseline};
 use kraft_bridge_log_dir::epoch_end_offset;
-use kraft_bridge_observe::data_check::{Baseline, PartitionBaseline};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Offset};

@@ -6,10 +6,10 @@ use kraft_bridge_log_dir::listing::BrokerListing;
 use serde_json::json;
 
 use super::*;
-use crate::data_check::compare::Rule;
-use crate::data_check::replicas::Retained;
-use crate::data_check::restart::record::Replica;
-use crate::data_check::{Listing, Restart};
+use crate::data::compare::Rule;
+use crate::data::replicas::Retained;
+use crate::data::restart::record::Replica;
+use crate::data::{Listing, Restart};
 
 /// Returns a cluster whose leader and follower of `orders-0` start at these offsets.
 pub(super) fn starting_at(starts: [i64; 2]) -> Fixture {

@@ -7,11 +7,11 @@ use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::data_check::baseline::TopicPartition;
-use crate::data_check::compare::{Observation, Rule};
-use crate::data_check::live::{FetchError, Fetched, LiveCluster, Retention, get};
-use crate::data_check::purged::is_purged;
-use crate::data_check::replicas::{Retained, is_repartition_topic, name};
+use crate::data::baseline::TopicPartition;
+use crate::data::compare::{Observation, Rule};
+use crate::data::live::{FetchError, Fetched, LiveCluster, Retention, get};
+use crate::data::purged::is_purged;
+use crate::data::replicas::{Retained, is_repartition_topic, name};
 
 /// The replicas of a broker before its stop, by partition name.
 pub type BrokerRecord = BTreeMap<String, ReplicaRecord>;
@@ -39,18 +39,18 @@ pub struct ReplicaRecord {
 }
 
 /// The current state of one replica.
-pub(in crate::data_check) struct Replica<'a> {
-    pub(in crate::data_check) broker: NodeId,
-    pub(in crate::data_check) key: &'a TopicPartition,
-    pub(in crate::data_check) live: &'a LiveCluster,
+pub(in crate::data) struct Replica<'a> {
+    pub(in crate::data) broker: NodeId,
+    pub(in crate::data) key: &'a TopicPartition,
+    pub(in crate::data) live: &'a LiveCluster,
     /// The segments of its broker; `None` if they were not listed.
-    pub(in crate::data_check) listing: Option<&'a BrokerListing>,
-    pub(in crate::data_check) now: Timestamp,
+    pub(in crate::data) listing: Option<&'a BrokerListing>,
+    pub(in crate::data) now: Timestamp,
 }
 
 impl Replica<'_> {
     /// Returns the record that replaces `earlier`. A follower's loss does not become the reference.
-    pub(in crate::data_check) fn record(
+    pub(in crate::data) fn record(
         &self,
         earlier: Option<&ReplicaRecord>,
         purged: &BTreeSet<String>,
@@ -83,7 +83,7 @@ impl Replica<'_> {
     }
 
     /// Returns the most severe loss.
-    pub(in crate::data_check) fn loss(&self, before: &ReplicaRecord) -> Fetched<Option<Observation>> {
+    pub(in crate::data) fn loss(&self, before: &ReplicaRecord) -> Fetched<Option<Observation>> {
         let results = [
             self.lost_records(before),
             self.live.lost_end(self.broker, self.key, before.end),
@@ -97,7 +97,7 @@ impl Replica<'_> {
 
     /// Returns the loss of the oldest records on a current or preferred leader, if an in-sync replica still has them.
     /// Followers adopt their leader's log start offset.
-    pub(in crate::data_check) fn spreading_loss(&self, before: &ReplicaRecord) -> Option<Observation> {
+    pub(in crate::data) fn spreading_loss(&self, before: &ReplicaRecord) -> Option<Observation> {
         let Replica {
             broker, key, live, ..
         } = *self;
@@ -181,14 +181,14 @@ impl Replica<'_> {
     }
 
     /// Returns true if committed records are in other files than before.
-    pub(in crate::data_check) fn is_copied(&self, before: &ReplicaRecord) -> bool {
+    pub(in crate::data) fn is_copied(&self, before: &ReplicaRecord) -> bool {
         self.listings(before)
             .is_some_and(|(old, new)| old.is_copied_in(new, self.may_compact(before)))
     }
 
     /// Returns the log start offset that a leader without a loss has forgotten. The records below it were on its disk
     /// before the stop, and no consumer could read them. Followers take the offset from their leader.
-    pub(in crate::data_check) fn forgotten_start(&self, before: &ReplicaRecord) -> Option<Offset> {
+    pub(in crate::data) fn forgotten_start(&self, before: &ReplicaRecord) -> Option<Offset> {
         let start = self.live.replica(self.broker, self.key).ok()?.start;
         let deleted = before.segments.as_ref()?.first_offset()?..before.start.min(before.leader_start);
         let is_same_log = (before.topic_id.is_some() && before.topic_id == self.topic_id())

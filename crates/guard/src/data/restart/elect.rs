@@ -12,11 +12,11 @@ use kraft_bridge_protocol::rpc::{ElectLeadersRequest, ErrorCode, TopicPartitions
 use kraft_bridge_protocol::text::short_list;
 
 use super::SETTLE_TIMEOUT;
-use crate::data_check::baseline::TopicPartition;
-use crate::data_check::fetch::{Fetcher, Results, by_partition, by_topic, checked, locate};
-use crate::data_check::live::{FetchError, Fetched, get};
-use crate::data_check::replicas::name;
-use crate::data_check::{DataChecker, RETRY_INTERVAL};
+use crate::data::baseline::TopicPartition;
+use crate::data::fetch::{Fetcher, Results, by_partition, by_topic, checked, locate};
+use crate::data::live::{FetchError, Fetched, get};
+use crate::data::replicas::name;
+use crate::data::{DataChecker, RETRY_INTERVAL};
 
 /// The time that the controller waits for the new leaders, in milliseconds.
 const TIMEOUT_MS: i32 = 10_000;

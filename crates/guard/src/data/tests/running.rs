@@ -4,10 +4,10 @@ use serde_json::json;
 
 use super::replicas::starting_at;
 use super::*;
-use crate::data_check::online::OnlineRecording;
-use crate::data_check::purged::{purged_before, purged_since};
-use crate::data_check::replicas::is_repartition_topic;
-use crate::data_check::{Listing, Listings};
+use crate::data::online::OnlineRecording;
+use crate::data::purged::{purged_before, purged_since};
+use crate::data::replicas::is_repartition_topic;
+use crate::data::{Listing, Listings};
 
 /// Returns the baseline of the unchanged cluster, in which each of `groups` is at offset 50.
 fn online(groups: &[&str]) -> Baseline {

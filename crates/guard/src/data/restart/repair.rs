@@ -6,10 +6,10 @@ use kraft_bridge_protocol::rpc::{DeleteRecordsPartition, DeleteRecordsRequest, D
 use kraft_bridge_protocol::{NodeId, Offset};
 
 use super::Outcome;
-use crate::data_check::baseline::TopicPartition;
-use crate::data_check::compare::{Observation, Rule};
-use crate::data_check::fetch::{Fetcher, Results, by_partition, by_topic, checked};
-use crate::data_check::live::{Fetched, get};
+use crate::data::baseline::TopicPartition;
+use crate::data::compare::{Observation, Rule};
+use crate::data::fetch::{Fetcher, Results, by_partition, by_topic, checked};
+use crate::data::live::{Fetched, get};
 
 /// The time that a leader waits for its followers, in milliseconds.
 const TIMEOUT_MS: i32 = 5_000;

@@ -1,0 +1,3 @@
+//! The checks that guard a run, with one module for each subject. The sequencer's schedule decides when they run.
+
+pub mod data;
