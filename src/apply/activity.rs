@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{count_blockers, downgrade_blockers};
-use kraft_bridge_guard::data::Sampler;
+use kraft_bridge_guard::activity::{Sampler, Tracker};
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::Stage;
-use kraft_bridge_plan::activity::{Extent, Tracker};
-use kraft_bridge_plan::sequencer::{Goal, Input, Progress};
+use kraft_bridge_plan::sequencer::{Extent, Goal, Input, Progress};
 use parking_lot::Mutex;
 
 use super::{Driver, data, files, interrupt};

@@ -46,10 +46,9 @@ use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
 use kraft_bridge_observe::journal::{Journal, open_for_append};
-use kraft_bridge_plan::activity::Extent;
 use kraft_bridge_plan::sequencer::{
-    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Position, Progress, Remedy,
-    RevertOperation, RevertTask, Sequencer, Task,
+    self, Action, Check, Effect, Ending, Extent, Goal, Input, Launch, Operation, Pace, Position, Progress,
+    Remedy, RevertOperation, RevertTask, Sequencer, Task,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;

@@ -6,7 +6,8 @@ use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_guard::data::{find_hanging, reverted_topics};
+use kraft_bridge_guard::data::reverted_topics;
+use kraft_bridge_guard::transactions::{RestartAssessment, RestartCheck, find_hanging};
 use kraft_bridge_health::{BrokerLogs, ClusterHealth, PartitionHealth, TRANSACTIONS_TOPIC, version};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -14,7 +15,7 @@ use kraft_bridge_node::revert::CommittedMetadata;
 use kraft_bridge_node::task::revert::exports;
 use kraft_bridge_node::task::{ReadCoordinators, ReadProducers};
 use kraft_bridge_plan::Program;
-use kraft_bridge_plan::restart::{RestartAssessment, RestartCheck, RestartPoint};
+use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_plan::sequencer::{Input, Position, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 

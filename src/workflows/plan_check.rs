@@ -8,7 +8,9 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
 };
+use kraft_bridge_guard::clients::{Assessment, topic_findings};
 use kraft_bridge_guard::data::DataCheckOptions;
+use kraft_bridge_guard::transactions::SKIPS_MARKERS_SINCE;
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
@@ -16,8 +18,6 @@ use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, has_exit
 use kraft_bridge_observe::cluster::{describe_nodes, unapplied_settings};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
-use kraft_bridge_plan::clients::{Assessment, topic_findings};
-use kraft_bridge_plan::restart::SKIPS_MARKERS_SINCE;
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;

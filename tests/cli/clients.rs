@@ -7,7 +7,7 @@ use std::{fs, thread};
 
 use assert_cmd::Command;
 use itertools::{Itertools, iproduct};
-use kraft_bridge_plan::clients::{FAILURES, REMOVED, Sign};
+use kraft_bridge_guard::clients::{FAILURES, REMOVED, Sign};
 
 use crate::plan::{CAPTURE, plan};
 use crate::support::kraft_bridge;
@@ -242,7 +242,7 @@ fn clients_page_is_current() {
     let page = format!(
         "# Known client failures
 
-<!-- Generated from crates/plan/src/clients/table.rs by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
+<!-- Generated from crates/guard/src/clients/table.rs by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
 
 These failures were observed with real clients. They are a sample, so [check your own clients](../guides/clients.md).
 

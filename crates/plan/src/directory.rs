@@ -280,7 +280,7 @@ impl Plan {
         self.path.join("warnings.json")
     }
 
-    /// Returns the path of the sources of the brokers' metrics, and of their [`Evidence`](crate::clients::Evidence).
+    /// Returns the path of the sources of the brokers' metrics, and of the evidence about the clients.
     pub fn clients(&self) -> PathBuf {
         self.path.join("clients.json")
     }

@@ -8,10 +8,8 @@
 //!
 //! The crate opens no connection, starts no process and writes no file. `kraft-bridge apply` does that.
 
-pub mod activity;
 mod alerts;
 pub mod check;
-pub mod clients;
 mod confirmed;
 mod controller_keys;
 mod controller_kind;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::list_names;
+use kraft_bridge_guard::clients::MBEANS;
 use kraft_bridge_metadata::version::release_line;
-use kraft_bridge_plan::clients::MBEANS;
 use kraft_bridge_site::process::wait;
 
 /// Returns the tool's output for the JMX service at `url`.

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
+use kraft_bridge_guard::clients::{Assessment, Evidence, assess};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_observe::journal;
-use kraft_bridge_plan::clients::{Assessment, Evidence, assess};
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Position, position};
 use kraft_bridge_plan::{Node, Plan, Stage, quoted};

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use kraft_bridge_guard::data::{DataCheckOptions, Listing, PlanInputs, Restart, Sampler};
+use kraft_bridge_guard::activity::{SampleRequest, Sampler};
+use kraft_bridge_guard::data::{DataCheckOptions, Listing, PlanInputs, Restart};
 use kraft_bridge_harness::simulated::{PARTITIONS, SimulatedCluster};
 use kraft_bridge_harness::timed;
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition, Topic};
 use kraft_bridge_migration::parity::DataCheck;
 use kraft_bridge_migration::znode::Zxid;
-use kraft_bridge_plan::activity::SampleRequest;
 use kraft_bridge_protocol::{NodeId, PartitionId};
 
 /// Runs each check, which must be complete. Returns the result of the last one, and the duration of each.

@@ -2,10 +2,10 @@
 
 use itertools::{Itertools, chain};
 use kraft_bridge_controller::config_definitions;
+use kraft_bridge_guard::clients::REMOVED;
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::{ConfigResource, MetadataRecord};
 use kraft_bridge_metadata::release::{FEATURE_DEPENDENCIES, MetadataVersion, Release};
-use kraft_bridge_plan::clients::REMOVED;
 use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::rpc::{APIS, ErrorCode, Handler};
 

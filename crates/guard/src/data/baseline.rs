@@ -261,7 +261,7 @@ impl PartitionBaseline {
 
 /// Returns the partition of `__consumer_offsets` for a group: the absolute value of Java's string hash,
 /// modulo the count.
-pub(super) fn coordinator_index(group: &str, partition_count: usize) -> usize {
+pub(crate) fn coordinator_index(group: &str, partition_count: usize) -> usize {
     let units = group.encode_utf16();
     let hash = units.fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
     hash.checked_abs().unwrap_or(0).unsigned_abs() as usize % partition_count

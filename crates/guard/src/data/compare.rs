@@ -2,21 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use crate::transactions::hanging_problem;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_log_dir::OFFSETS_TOPIC;
 use kraft_bridge_migration::parity::{DataCheck, IgnoreList, IgnoreSubject, Notice};
 use kraft_bridge_migration::znode::rfc3339;
-use kraft_bridge_plan::restart::hanging_problem;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, PartitionId, Timestamp};
 
 use super::baseline::{Baseline, TopicPartition};
 use super::groups;
-use super::hanging::OpenTransactions;
 use super::live::{FetchError, Fetched, LiveCluster};
 use super::partitions::PartitionCheck;
 use super::replicas::name;
+use crate::transactions::OpenTransactions;
 
 /// The fix for lost records, instead of the one for the unprepared brokers of an offline migration.
 const ONLINE_LOSS_FIX: &str = "keep the partition's directories, including -stray ones, and search the \

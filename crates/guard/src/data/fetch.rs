@@ -25,9 +25,9 @@ use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, ge
 /// Maximum number of topics, partitions or groups per request, so that responses stay small.
 const BATCH_SIZE: usize = 500;
 /// Isolation level at which the latest offset is the high watermark.
-pub(super) const READ_UNCOMMITTED: i8 = 0;
+pub(crate) const READ_UNCOMMITTED: i8 = 0;
 /// Isolation level at which the latest offset is the start of the first open transaction.
-pub(super) const READ_COMMITTED: i8 = 1;
+pub(crate) const READ_COMMITTED: i8 = 1;
 const RETENTION_KEYS: [&str; 4] = [
     "cleanup.policy",
     "retention.ms",
@@ -36,9 +36,9 @@ const RETENTION_KEYS: [&str; 4] = [
 ];
 
 /// Results of one request.
-pub(super) type Results<K, T> = Vec<(K, Fetched<T>)>;
+pub(crate) type Results<K, T> = Vec<(K, Fetched<T>)>;
 
-pub(super) struct Fetcher<'a> {
+pub(crate) struct Fetcher<'a> {
     client: &'a mut BrokerClient,
     /// Advertised endpoints of the unfenced brokers.
     endpoints: BTreeMap<NodeId, Endpoint>,
@@ -52,7 +52,7 @@ pub(super) struct Fetcher<'a> {
 ///
 /// Fails if no bootstrap server responds, or if it belongs to another cluster. Other failures are part of the
 /// result.
-pub(super) fn fetch(
+pub(crate) fn fetch(
     client: &mut BrokerClient,
     bootstrap: &[Endpoint],
     baseline: &Baseline,
@@ -100,7 +100,7 @@ pub(super) fn fetch_offsets<'a>(
 }
 
 /// Finds all partitions and their leaders.
-pub(super) fn locate<'a>(
+pub(crate) fn locate<'a>(
     client: &'a mut BrokerClient,
     bootstrap: &[Endpoint],
 ) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
@@ -126,7 +126,7 @@ pub(super) fn locate<'a>(
 }
 
 /// Returns the first bootstrap server that responds, and the brokers that it lists.
-pub(super) fn connect<'a>(
+pub(crate) fn connect<'a>(
     client: &mut BrokerClient,
     bootstrap: &'a [Endpoint],
     baseline: &Baseline,
@@ -239,7 +239,7 @@ impl LiveCluster {
 }
 
 impl<'a> Fetcher<'a> {
-    pub(super) fn new(client: &'a mut BrokerClient, endpoints: BTreeMap<NodeId, Endpoint>) -> Fetcher<'a> {
+    pub(crate) fn new(client: &'a mut BrokerClient, endpoints: BTreeMap<NodeId, Endpoint>) -> Fetcher<'a> {
         Fetcher {
             client,
             endpoints,
@@ -247,12 +247,12 @@ impl<'a> Fetcher<'a> {
         }
     }
 
-    pub(super) fn brokers(&self) -> Vec<NodeId> {
+    pub(crate) fn brokers(&self) -> Vec<NodeId> {
         self.endpoints.keys().copied().collect()
     }
 
     /// Sends each key to its broker in batches. A failed request fails every key in it.
-    pub(super) fn in_batches<'k, K: Clone + Ord + 'k, T>(
+    pub(crate) fn in_batches<'k, K: Clone + Ord + 'k, T>(
         &mut self,
         keys: impl Iterator<Item = (NodeId, &'k K)>,
         request: impl Fn(&mut Self, NodeId, &[&K]) -> Fetched<Results<K, T>>,
@@ -271,7 +271,7 @@ impl<'a> Fetcher<'a> {
         results
     }
 
-    pub(super) fn send<R: Request>(&mut self, broker: NodeId, request: &R) -> Fetched<R::Response> {
+    pub(crate) fn send<R: Request>(&mut self, broker: NodeId, request: &R) -> Fetched<R::Response> {
         if let Some(error) = self.failed.get(&broker) {
             return Err(error.clone());
         }
@@ -331,7 +331,7 @@ impl<'a> Fetcher<'a> {
     }
 
     /// Returns each partition's offset for `timestamp`.
-    pub(super) fn list_offsets<'k>(
+    pub(crate) fn list_offsets<'k>(
         &mut self,
         leaders: impl Iterator<Item = (NodeId, &'k TopicPartition)>,
         timestamp: Timestamp,
@@ -343,7 +343,7 @@ impl<'a> Fetcher<'a> {
     }
 
     /// Sends ListOffsets, and returns one field of each result.
-    pub(super) fn search<T>(
+    pub(crate) fn search<T>(
         &mut self,
         broker: NodeId,
         keys: &[&TopicPartition],
@@ -487,7 +487,7 @@ fn committed_offsets(error: ErrorCode, topics: Vec<OffsetFetchResponseTopic>) ->
 }
 
 /// Groups sorted `keys` by topic, as requests list them.
-pub(super) fn by_topic<P>(
+pub(crate) fn by_topic<P>(
     keys: &[&TopicPartition],
     partition: impl Fn(&TopicPartition) -> P,
 ) -> impl Iterator<Item = (String, Vec<P>)> {
@@ -496,7 +496,7 @@ pub(super) fn by_topic<P>(
 }
 
 /// Returns the `result` of each partition in the `topics` of a response.
-pub(super) fn by_partition<P, T>(
+pub(crate) fn by_partition<P, T>(
     topics: impl Iterator<Item = (String, impl IntoIterator<Item = P>)>,
     result: impl Fn(P) -> (PartitionId, Fetched<T>),
 ) -> Results<TopicPartition, T> {
@@ -507,7 +507,7 @@ pub(super) fn by_partition<P, T>(
     results.collect()
 }
 
-pub(super) fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {
+pub(crate) fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {
     match code {
         ErrorCode::None => Ok(value),
         code => Err(FetchError::Code(code)),

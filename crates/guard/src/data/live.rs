@@ -8,15 +8,15 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Uuid};
 use serde::{Deserialize, Serialize};
 
 use super::baseline::TopicPartition;
-use super::hanging::OpenTransactions;
 use super::replicas::Retained;
+use crate::transactions::OpenTransactions;
 
 /// A value from a broker, or the reason why it is unknown.
-pub(super) type Fetched<T> = Result<T, FetchError>;
+pub(crate) type Fetched<T> = Result<T, FetchError>;
 
 /// Reason why a broker did not return a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum FetchError {
+pub(crate) enum FetchError {
     /// The response contains this error.
     #[error("the broker returned {0}")]
     Code(ErrorCode),
@@ -33,26 +33,26 @@ pub(super) enum FetchError {
 
 impl FetchError {
     /// Returns true if the same request can succeed a few seconds later.
-    pub(super) fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         matches!(self, FetchError::Code(code) if code.is_transient())
     }
 }
 
 /// Responses of the live brokers. A missing entry means [`FetchError::Missing`].
 #[derive(Debug, Default)]
-pub(super) struct LiveCluster {
+pub(crate) struct LiveCluster {
     /// Unfenced brokers.
-    pub(super) brokers: BTreeSet<NodeId>,
+    pub(crate) brokers: BTreeSet<NodeId>,
     /// A broker that is the controller, or forwards requests to it; `None` if that is unknown.
     pub(super) controller: Option<NodeId>,
-    pub(super) partitions: BTreeMap<TopicPartition, Fetched<LivePartition>>,
+    pub(crate) partitions: BTreeMap<TopicPartition, Fetched<LivePartition>>,
     /// Exclusive end of the last leader epoch before the shutdown in each leader's log; −1 if the log has no
     /// such epoch and no later one.
     pub(super) epoch_end_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) log_start_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
-    pub(super) high_watermarks: BTreeMap<TopicPartition, Fetched<Offset>>,
+    pub(crate) high_watermarks: BTreeMap<TopicPartition, Fetched<Offset>>,
     /// The replicas of each unfenced broker.
-    pub(super) replicas: BTreeMap<NodeId, BTreeMap<TopicPartition, Fetched<LiveReplica>>>,
+    pub(crate) replicas: BTreeMap<NodeId, BTreeMap<TopicPartition, Fetched<LiveReplica>>>,
     /// The records that no replica may have deleted yet.
     pub(super) retained: BTreeMap<TopicPartition, Fetched<Retained>>,
     /// Ids of the topics that have one.
@@ -62,14 +62,14 @@ pub(super) struct LiveCluster {
     /// Settings by topic.
     pub(super) retention: BTreeMap<String, Fetched<Retention>>,
     /// Committed offsets by group; −1 where a group has none.
-    pub(super) groups: BTreeMap<String, Fetched<GroupOffsets>>,
+    pub(crate) groups: BTreeMap<String, Fetched<GroupOffsets>>,
     /// Hanging transactions. A partition without an entry has none.
-    pub(super) hanging: BTreeMap<TopicPartition, Fetched<OpenTransactions>>,
+    pub(crate) hanging: BTreeMap<TopicPartition, Fetched<OpenTransactions>>,
 }
 
 impl LiveCluster {
     /// Returns the partitions that have a leader, with that leader.
-    pub(super) fn leaders(&self) -> impl Iterator<Item = (NodeId, &TopicPartition)> + Clone {
+    pub(crate) fn leaders(&self) -> impl Iterator<Item = (NodeId, &TopicPartition)> + Clone {
         self.partitions
             .iter()
             .filter_map(|(key, partition)| Some((partition.as_ref().ok()?.leader?, key)))
@@ -107,19 +107,19 @@ impl LiveCluster {
 
 /// Leader and replicas of a partition.
 #[derive(Clone, Debug)]
-pub(super) struct LivePartition {
-    pub(super) leader: Option<NodeId>,
+pub(crate) struct LivePartition {
+    pub(crate) leader: Option<NodeId>,
     pub(super) leader_epoch: LeaderEpoch,
-    pub(super) replicas: Vec<NodeId>,
-    pub(super) isr: Vec<NodeId>,
+    pub(crate) replicas: Vec<NodeId>,
+    pub(crate) isr: Vec<NodeId>,
 }
 
 /// The log of a leader or a follower.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct LiveReplica {
-    pub(super) start: Offset,
+pub(crate) struct LiveReplica {
+    pub(crate) start: Offset,
     /// The exclusive end, including uncommitted records.
-    pub(super) end: Offset,
+    pub(crate) end: Offset,
     /// The size; `None` unless the topic has `retention.bytes`.
     pub(super) bytes: Option<i64>,
 }
@@ -127,9 +127,9 @@ pub(super) struct LiveReplica {
 /// Settings that let a broker remove the oldest records of a topic.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Retention {
+pub(crate) struct Retention {
     /// `retention.ms`; `None` if it is unlimited.
-    pub(super) milliseconds: Option<i64>,
+    pub(crate) milliseconds: Option<i64>,
     /// `retention.bytes`, which removes records of any age; `None` if it is unlimited.
     pub(super) bytes: Option<i64>,
     pub(super) is_compacted: bool,
@@ -137,7 +137,7 @@ pub(super) struct Retention {
 }
 
 /// Returns the entry for `key`.
-pub(super) fn get<'a, K: Ord, T>(map: &'a BTreeMap<K, Fetched<T>>, key: &K) -> Fetched<&'a T> {
+pub(crate) fn get<'a, K: Ord, T>(map: &'a BTreeMap<K, Fetched<T>>, key: &K) -> Fetched<&'a T> {
     map.get(key)
         .ok_or(FetchError::Missing)?
         .as_ref()

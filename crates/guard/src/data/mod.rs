@@ -16,13 +16,12 @@
 //! `replicas` covers the offsets of the followers, `segments` the files of every replica, and `remote` tiered storage.
 //! `restart` compares one broker before and after a restart.
 
-mod baseline;
+pub(crate) mod baseline;
 mod compare;
-mod fetch;
+pub(crate) mod fetch;
 mod followers;
 mod groups;
-mod hanging;
-mod live;
+pub(crate) mod live;
 mod online;
 mod partitions;
 mod purged;
@@ -31,11 +30,9 @@ mod remote;
 mod replicas;
 mod restart;
 mod revert;
-mod sampler;
 mod segments;
 #[cfg(test)]
 mod tests;
-mod unreplicated;
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -45,7 +42,6 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 pub use baseline::{Baseline, PartitionBaseline};
 use compare::Comparison;
-pub use hanging::find_hanging;
 use itertools::Itertools;
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::{ClientConfig, View};
@@ -62,7 +58,6 @@ use recording::Recordings;
 pub use restart::record::{BrokerRecord, ReplicaRecord};
 pub use restart::{ReplicaChanges, Restart};
 pub use revert::{check_reverted, reverted_topics};
-pub use sampler::Sampler;
 pub use segments::{Listing, Listings};
 
 /// Interval between attempts while brokers elect leaders and catch up.
@@ -106,8 +101,8 @@ pub struct PlanInputs {
 pub struct DataChecker {
     recordings: Recordings,
     plan: PlanInputs,
-    bootstrap: Vec<Endpoint>,
-    client: BrokerClient,
+    pub(crate) bootstrap: Vec<Endpoint>,
+    pub(crate) client: BrokerClient,
 }
 
 impl DataCheckOptions {

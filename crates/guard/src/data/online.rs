@@ -119,7 +119,7 @@ impl DataChecker {
 
 impl Fetcher<'_> {
     /// Adds the offsets of the `selected` groups, or of all, and fails if some may be missing.
-    pub(super) fn add_groups(
+    pub(crate) fn add_groups(
         &mut self,
         live: &LiveCluster,
         selected: Option<&BTreeSet<String>>,

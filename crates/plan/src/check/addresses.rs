@@ -65,7 +65,7 @@ pub(crate) fn binds_all_interfaces(file: &Properties, listener: &str) -> bool {
 }
 
 /// Returns the security protocol of a listener.
-pub(crate) fn protocol(file: &Properties, listener: &str) -> &'static str {
+pub fn protocol(file: &Properties, listener: &str) -> &'static str {
     let map = file.get(LISTENER_SECURITY_PROTOCOL_MAP);
     let mut entries = list_elements(map.unwrap_or_default()).filter_map(|entry| entry.split_once(':'));
     let entry = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener));

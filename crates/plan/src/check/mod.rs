@@ -49,6 +49,7 @@ use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+pub use self::addresses::protocol as listener_protocol;
 pub use self::apache::{rejected_topic_configs, takeover, unapplied_settings};
 pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};

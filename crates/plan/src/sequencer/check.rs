@@ -3,7 +3,6 @@
 use kraft_bridge_protocol::NodeId;
 
 use super::{Launch, Programs, Restart};
-use crate::activity::Extent;
 use crate::restart::RestartPoint;
 
 macro_rules! checks {
@@ -60,6 +59,17 @@ checks! {
     RevertConfigs,
     /// No broker runs, or has run, in the mode that the outage was to end with.
     Unstarted,
+}
+
+/// The clients that [`Check::Activity`] waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// Between two restarts: those that already seem to have stopped.
+    Overdue,
+    /// After the first restart, and before a pause: those that a restarted broker has taken over.
+    Exposed,
+    /// After the last restart: also slower ones, and the frequent ones that have worked before.
+    Final,
 }
 
 impl Check {

@@ -51,13 +51,13 @@ mod situation;
 mod stalled;
 pub(crate) mod step;
 mod table;
-#[cfg(test)]
-pub(crate) mod testing;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
 mod timeline;
 
 pub use action::{Action, Launch};
 pub use catch_up::catch_up;
-pub use check::Check;
+pub use check::{Check, Extent};
 pub use comparisons::Restart;
 pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};

@@ -9,7 +9,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use crate::{Form, Manifest, Method, Node, Upgrade};
 
 /// Returns a manifest with brokers 1 to `brokers`. A controller with a broker's id is a combined node.
-pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Manifest {
+pub fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Manifest {
     let ids: BTreeSet<i32> = (1..=brokers).chain(controllers.iter().copied()).collect();
     let node = |id: i32| {
         let host = format!("host-{id}");
@@ -23,7 +23,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
             broker: (id <= brokers).then(|| endpoint(9092)),
             controller: controllers.contains(&id).then(|| endpoint(9093)),
             original: None,
-            host: host.parse().unwrap(),
+            host: host.parse().expect("the name is a valid host"),
         }
     };
     Manifest {

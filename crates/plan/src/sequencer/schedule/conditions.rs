@@ -3,7 +3,6 @@
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
-use crate::activity::Extent;
 use crate::restart::RestartPoint;
 use crate::sequencer::gates::select;
 use crate::sequencer::history::Process;
@@ -11,7 +10,7 @@ use crate::sequencer::journal::Event;
 use crate::sequencer::situation::{Decision, Situation};
 use crate::sequencer::step::{Group, Setup, Step, combined_nodes_needed};
 use crate::sequencer::table::Condition;
-use crate::sequencer::{Action, Goal, Launch, Operation, Programs, Restart, Task, apache};
+use crate::sequencer::{Action, Extent, Goal, Launch, Operation, Programs, Restart, Task, apache};
 use crate::{Method, Stage};
 
 /// Everything that the schedule depends on.

@@ -5,8 +5,7 @@ use std::num::NonZeroUsize;
 use super::Scenario;
 use super::driver::Driver;
 use crate::Method;
-use crate::activity::Extent;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation};
+use crate::sequencer::{Action, Check, Effect, Ending, Extent, Goal, Operation};
 
 fn online() -> Driver {
     let mut scenario = Scenario::standard(Method::Online);

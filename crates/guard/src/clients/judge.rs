@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding, name_brokers};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::span;
 
 use super::evidence::Broker;
 use super::{Evidence, PATH, failures, versions};
-use crate::Plan;
 
 /// The uptime below which the counters can miss a daily job.
 const DAY_MS: i64 = 24 * 3_600_000;

@@ -8,14 +8,14 @@ use itertools::Itertools;
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_log_dir::OFFSETS_TOPIC;
 use kraft_bridge_network::clock::{Clock, wall};
-use kraft_bridge_plan::activity::{History, Sample, SampleRequest, Subject};
 use kraft_bridge_protocol::rpc::LATEST_TIMESTAMP;
 use kraft_bridge_protocol::{NodeId, PartitionId};
 
-use super::DataChecker;
-use super::baseline::{TopicPartition, coordinator_index};
-use super::fetch::{READ_UNCOMMITTED, locate};
-use super::live::{FetchError, LiveCluster, get};
+use super::{History, Sample, SampleRequest, Subject};
+use crate::data::DataChecker;
+use crate::data::baseline::{TopicPartition, coordinator_index};
+use crate::data::fetch::{READ_UNCOMMITTED, locate};
+use crate::data::live::{FetchError, LiveCluster, get};
 
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);

@@ -5,15 +5,15 @@ use kraft_bridge_config::keys::SASL_ENABLED_MECHANISMS;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_plan::Manifest;
+use kraft_bridge_plan::check::listener_protocol;
 use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::short_list;
 
-use super::assess::brokers;
 use super::evidence::{ALTER_CONFIGS, ZERO_TIMEOUT};
+use super::judge::brokers;
 use super::metrics::Software;
 use super::{Evidence, FAILURES, Failure, PATH, Sign};
-use crate::Manifest;
-use crate::check::addresses::protocol;
 
 /// Reports the clients that the names of a cluster's topics show.
 pub fn topic_findings<'a>(
@@ -90,7 +90,7 @@ fn applicable(release: Release) -> impl Iterator<Item = &'static Failure> {
 
 /// Returns the SASL mechanisms that a broker's file enables on a listener.
 fn mechanisms(file: &Properties, listener: &str) -> Vec<String> {
-    let uses_sasl = protocol(file, listener).starts_with("SASL");
+    let uses_sasl = listener_protocol(file, listener).starts_with("SASL");
     let own = file.for_listener(listener);
     let enabled = own.get(SASL_ENABLED_MECHANISMS).filter(|_| uses_sasl);
     Vec::from_iter(list_elements(enabled.unwrap_or_default()).map(str::to_owned))

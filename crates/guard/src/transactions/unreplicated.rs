@@ -4,13 +4,13 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_network::clock::wall;
-use kraft_bridge_plan::restart::ADD_REPLICA;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::rpc::ActiveProducer;
 
-use super::DataChecker;
-use super::fetch::locate;
-use super::live::get;
+use super::markers::ADD_REPLICA;
+use crate::data::DataChecker;
+use crate::data::fetch::locate;
+use crate::data::live::get;
 
 /// The time for which a producer counts as running after its last batch, in milliseconds.
 const RECENT_MS: i64 = 60_000;

@@ -1,10 +1,15 @@
-use kraft_bridge_health::Transaction;
-use kraft_bridge_protocol::{Offset, ProducerId};
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::RestartPoint::{OfflineStart, OfflineStop, RevertStart, RevertStop, Rolling, UndoStart};
+use kraft_bridge_health::{BrokerLogs, PartitionHealth, ReplicaLog, Transaction};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::restart::RestartPoint::{
+    self, OfflineStart, OfflineStop, RevertStart, RevertStop, Rolling, UndoStart,
+};
+use kraft_bridge_plan::sequencer::testing::manifest;
+use kraft_bridge_plan::{Manifest, Method};
+use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
+
 use super::*;
-use crate::Method;
-use crate::sequencer::testing::manifest;
 
 const COORDINATOR: &str = "__transaction_state-0";
 const PRODUCER: ProducerId = ProducerId(7);

@@ -5,10 +5,10 @@
 //!                            request log ┴─▶ Evidence ─assess─▶ findings
 //! ```
 
-mod assess;
 mod evidence;
 mod failures;
 mod formats;
+mod judge;
 mod metrics;
 mod request_log;
 mod table;
@@ -16,10 +16,10 @@ mod table;
 mod tests;
 mod versions;
 
-pub use assess::{Assessment, assess};
 pub use evidence::Evidence;
 pub use failures::topic_findings;
 pub use formats::FormatError;
+pub use judge::{Assessment, assess};
 pub use metrics::{MBEANS, Metrics};
 pub use table::{FAILURES, Failure, REMOVED, Removed, Sign};
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_plan::Stage;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::readings::Readings;
 use super::signal::{Signal, Trial};
 use super::{History, Sample, SampleRequest, Subject};
-use crate::Stage;
 
 /// Most groups never commit, so the distance between two samples of all groups doubles up to this number.
 const DISCOVERY_SAMPLES: u64 = 32;

@@ -5,12 +5,12 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_plan::{Node, Plan, quoted};
 use kraft_bridge_protocol::text::{counted, grouped, shell_quoted, span};
 
-use super::assess::brokers;
 use super::evidence::{Counter, QUIET_MS_MIN, version_subject};
+use super::judge::brokers;
 use super::{Evidence, FAILURES, PATH, REMOVED, Removed, Sign};
-use crate::{Node, Plan, quoted};
 
 /// The requests that followers send in the version of their protocol, and that metrics do not count separately.
 const OF_FOLLOWERS: [&str; 2] = ["ListOffsets", "OffsetForLeaderEpoch"];

@@ -17,17 +17,18 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
-use super::baseline::{Baseline, TopicPartition};
-use super::fetch::{
+use super::markers::hanging_finding;
+use crate::data::baseline::{Baseline, TopicPartition};
+use crate::data::fetch::{
     Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, by_partition, by_topic, checked, connect,
 };
-use super::live::{FetchError, Fetched, get};
+use crate::data::live::{FetchError, Fetched, get};
 
 /// A transactional id that only a principal with access to all of them can describe.
 const PROBE_ID: &str = "kraft-bridge-permission-probe";
 
 /// The producer and the first offset of open transactions.
-pub(super) type OpenTransactions = Vec<(ProducerId, Offset)>;
+pub(crate) type OpenTransactions = Vec<(ProducerId, Offset)>;
 /// The partitions that still need a marker, for each producer that has a coordinator.
 type Pending = BTreeMap<ProducerId, BTreeSet<TopicPartition>>;
 
@@ -54,7 +55,7 @@ pub fn find_hanging<'a>(
         match result {
             Ok(open) => findings.extend(
                 open.iter()
-                    .map(|&(producer, start)| point.hanging(&name, producer, start)),
+                    .map(|&(producer, start)| hanging_finding(point, &name, producer, start)),
             ),
             Err(error) => {
                 let finding = Code::TransactionsNotChecked
@@ -68,7 +69,7 @@ pub fn find_hanging<'a>(
 
 impl Fetcher<'_> {
     /// Returns the hanging transactions in the partitions that have a leader. One without an entry has none.
-    pub(super) fn hanging(
+    pub(crate) fn hanging(
         &mut self,
         partitions: &BTreeMap<TopicPartition, Option<NodeId>>,
     ) -> BTreeMap<TopicPartition, Fetched<OpenTransactions>> {
@@ -113,7 +114,7 @@ impl Fetcher<'_> {
     }
 
     /// Sends DescribeProducers, and returns a `summary` of each partition's producers.
-    pub(super) fn producers<T>(
+    pub(crate) fn producers<T>(
         &mut self,
         broker: NodeId,
         keys: &[&TopicPartition],

@@ -3,11 +3,11 @@ use std::path::Path;
 use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::sequencer::testing::manifest;
+use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::*;
-use crate::sequencer::testing::manifest;
-use crate::{Method, Plan};
 
 /// Adds a read of broker 1 with these requests, versions and counts.
 fn read(evidence: &mut Evidence, second: i64, is_reset: bool, counts: &[(&str, i16, u64)]) {

@@ -6,16 +6,16 @@ use itertools::{Itertools, iproduct};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_health::{PartitionHealth, TRANSACTIONS_TOPIC, Transaction};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::restart::{Precedence, RestartPoint, start_order};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
-use super::order::{Precedence, start_order};
-use super::{RestartCheck, RestartPoint};
+use super::RestartCheck;
 
 /// The first release that skips the marker of a partition without a leader.
 pub const SKIPS_MARKERS_SINCE: Release = Release::V4_3;
 /// The fix for a transaction that a rolling restart exposes.
-pub const ADD_REPLICA: &str = "add a replica to these partitions with `kafka-reassign-partitions.sh`, and set \
+pub(super) const ADD_REPLICA: &str = "add a replica to these partitions with `kafka-reassign-partitions.sh`, and set \
     replication.factor in a Kafka Streams application. Otherwise stop the producers until the migration is complete";
 
 /// A transactional id in one eligible replica of its coordinator's partition.
@@ -26,24 +26,27 @@ struct Coordinated<'a> {
 }
 
 /// Describes an open transaction that is not in progress on any coordinator.
-pub fn hanging_problem(producer: ProducerId, start: Offset) -> String {
+pub(crate) fn hanging_problem(producer: ProducerId, start: Offset) -> String {
     format!(
         "the transaction of producer {producer} at start offset {start} is open, but no coordinator will end it"
     )
 }
 
-impl RestartPoint {
-    /// Returns the finding for a hanging transaction in `partition`.
-    pub fn hanging(self, partition: &str, producer: ProducerId, start: Offset) -> Finding {
-        let (path, problem) = (format!("partition {partition}"), hanging_problem(producer, start));
-        match self {
-            _ if self.is_revert() => Code::RevertHangingTransaction.at(path, problem),
-            RestartPoint::Rolled => Code::HangingTransaction.at(path, problem),
-            // Old releases cannot abort it, and the target release can.
-            _ => Code::HangingTransaction
-                .at(path, problem)
-                .with_severity(Severity::Warning),
-        }
+/// Returns the finding for a hanging transaction in `partition`.
+pub(super) fn hanging_finding(
+    point: RestartPoint,
+    partition: &str,
+    producer: ProducerId,
+    start: Offset,
+) -> Finding {
+    let (path, problem) = (format!("partition {partition}"), hanging_problem(producer, start));
+    match point {
+        _ if point.is_revert() => Code::RevertHangingTransaction.at(path, problem),
+        RestartPoint::Rolled => Code::HangingTransaction.at(path, problem),
+        // Old releases cannot abort it, and the target release can.
+        _ => Code::HangingTransaction
+            .at(path, problem)
+            .with_severity(Severity::Warning),
     }
 }
 
@@ -143,7 +146,7 @@ impl RestartCheck<'_> {
         for (name, partition) in self.partitions {
             let open = self.eligible(partition).flat_map(|(_, replica)| &replica.open);
             let hanging = open.filter(|(producer, _)| !pending.contains(&(name, **producer)));
-            findings.extend(hanging.map(|(producer, start)| point.hanging(name, *producer, *start)));
+            findings.extend(hanging.map(|(producer, start)| hanging_finding(point, name, *producer, *start)));
         }
         findings
     }

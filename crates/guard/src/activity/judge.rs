@@ -2,12 +2,12 @@
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_plan::Stage;
 use kraft_bridge_protocol::text::{counted, short_list, span};
 
 use super::client::Client;
 use super::signal::Signal;
 use super::{Extent, RECOVERY_MS, Tracker};
-use crate::Stage;
 
 /// The location of the findings about several clients.
 const CLIENTS: &str = "clients";

@@ -10,21 +10,24 @@
 
 mod client;
 mod history;
+mod judge;
+mod read;
 mod readings;
 mod signal;
 #[cfg(test)]
 mod tests;
 mod tracker;
-mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_plan::Stage;
+use kraft_bridge_plan::sequencer::Extent;
 use kraft_bridge_protocol::{NodeId, Offset, PartitionId};
 use serde::{Deserialize, Serialize};
 
 pub use self::history::History;
+pub use self::read::Sampler;
 pub use self::tracker::Tracker;
-use crate::Stage;
 
 /// The time that a working client may need after a restart: a session timeout of 45 s, and a rebalance.
 const RECOVERY_MS: i64 = 60_000;
@@ -39,17 +42,6 @@ pub enum Subject {
     Commit(String, String),
     /// The slowest of those offsets. They depend on the topic's leaders.
     Fetch(String, String),
-}
-
-/// The clients that a check waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Extent {
-    /// Between two restarts: those that already seem to have stopped.
-    Overdue,
-    /// After the first restart, and before a pause: those that a restarted broker has taken over.
-    Exposed,
-    /// After the last restart: also slower ones, and the frequent ones that have worked before.
-    Final,
 }
 
 /// The inputs of the next [`Sample`].
