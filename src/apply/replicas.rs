@@ -10,12 +10,12 @@ use std::fs;
 use std::path::PathBuf;
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{FileError, rename};
-use kraft_bridge_guard::data::{BrokerRecord, Listing, Restart};
+use kraft_bridge_guard::data::{BrokerRecord, Expected, Listing, Restart};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Input};
-use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::NodeId;
 
 use super::data::{self, gap};
@@ -56,7 +56,8 @@ impl Driver<'_> {
                 vec![gap("the replicas were not recorded", &error)],
             )
         });
-        if self.note_replicas(goal, findings) {
+        let findings = self.expected(goal)?.judge_record(findings);
+        if self.note(findings) {
             let directory = files::data(plan);
             fs::create_dir_all(&directory).map_err(FileError::at(&directory, "create"))?;
             for (broker, record) in records {
@@ -122,17 +123,8 @@ impl Driver<'_> {
                 self.update_listing(listing, findings.iter().any(|it| it.code == Code::SegmentLost))?;
             }
         }
-        let is_copied =
-            self.position()?.is_in_hand_over() && self.console.findings.has_own(Code::AnonymousVolume);
-        if is_revert || is_copied {
-            // A revert and its undo replace the coordinators' segments, and the copy of a volume replaces all.
-            findings.retain(|it| it.code != Code::ReplicaCopied);
-        }
-        if goal != Goal::Migrate {
-            // `record_replicas` prevents the stop that would spread a loss.
-            downgrade_blockers(&mut findings);
-        }
-        if self.note_replicas(goal, findings) && harmful.is_empty() {
+        let findings = self.expected(goal)?.judge_comparison(findings);
+        if self.note(findings) && harmful.is_empty() {
             if !self.is_dry_run
                 && !leaderships.is_empty()
                 && rebalances_leaders(plan)?
@@ -153,14 +145,13 @@ impl Driver<'_> {
         losses.into_iter().filter_map(unaccepted).collect()
     }
 
-    /// Reports findings, and returns true if none is a blocker.
-    fn note_replicas(&mut self, goal: Goal, mut findings: Vec<Finding>) -> bool {
-        if self.plan.manifest.method == Method::Offline || matches!(goal, Goal::Revert(_)) {
-            // The data check follows before any other stop. It does not need offsets from running brokers, which
-            // releases before 1.1 cannot return.
-            findings.retain(|it| it.code != Code::DataNotChecked);
-        }
-        self.note(findings)
+    fn expected(&self, goal: Goal) -> anyhow::Result<Expected> {
+        let is_in_hand_over = self.position()?.is_in_hand_over();
+        Ok(Expected {
+            goal,
+            method: self.plan.manifest.method,
+            copies_volumes: is_in_hand_over && self.console.findings.has_own(Code::AnonymousVolume),
+        })
     }
 }
 

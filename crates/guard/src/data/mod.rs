@@ -14,13 +14,14 @@
 //! from the running brokers (`online`).
 //!
 //! `replicas` covers the offsets of the followers, `segments` the files of every replica, and `remote` tiered storage.
-//! `restart` compares one broker before and after a restart.
+//! `restart` compares one broker before and after a restart, and `judge` decides which differences stop a run.
 
 pub(crate) mod baseline;
 mod compare;
 pub(crate) mod fetch;
 mod followers;
 mod groups;
+mod judge;
 pub(crate) mod live;
 mod online;
 mod partitions;
@@ -43,6 +44,7 @@ use anyhow::{Context, ensure};
 pub use baseline::{Baseline, PartitionBaseline};
 use compare::Comparison;
 use itertools::Itertools;
+pub use judge::Expected;
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_diagnostics::{Acceptance, Code};
