@@ -59,8 +59,9 @@ impl Account {
 
     /// Returns the ids on this host; `None` if it lacks the user or the group.
     pub(super) fn find(&self) -> anyhow::Result<Option<User>> {
-        let found = unistd::User::from_name(&self.user)?.zip(unistd::Group::from_name(&self.group)?);
-        let Some((user, group)) = found else {
+        let user = unistd::User::from_name(&self.user)?;
+        let group = unistd::Group::from_name(&self.group)?;
+        let (Some(user), Some(group)) = (user, group) else {
             return Ok(None);
         };
         let groups = unistd::getgrouplist(&CString::new(user.name)?, group.gid)?;
@@ -118,7 +119,8 @@ mod tests {
         let mut user = unistd::User::from_uid(0.into()).unwrap().unwrap();
         user.shell = "/usr/sbin/nologin".into();
         assert!(!is_service(&user));
-        (user.uid, user.gid) = (999.into(), 999.into());
+        user.uid = 999.into();
+        user.gid = 999.into();
         assert!(is_service(&user));
         user.shell = "/bin/sh".into();
         assert!(!is_service(&user));

@@ -32,8 +32,11 @@ pub struct Archive {
     pub(super) files: Vec<PathBuf>,
 }
 
-/// A reader that hashes what passes through it.
-struct Hashed<R>(R, Sha512);
+/// A reader that hashes the bytes that it returns.
+struct Hashed<R> {
+    reader: R,
+    hasher: Sha512,
+}
 
 impl Archive {
     /// Reads an archive, and compares it with an adjacent `.sha512` file if there is one.
@@ -42,22 +45,12 @@ impl Archive {
     ///
     /// Fails if it is unreadable, damaged, or not a binary release.
     pub fn open(path: &Path) -> anyhow::Result<Archive> {
-        let mut file = Hashed(
-            File::open(path).map_err(FileError::at(path, "open"))?,
-            Sha512::new(),
-        );
+        let file = File::open(path).map_err(FileError::at(path, "open"))?;
+        let mut file = Hashed::new(file);
+        // A wrong digest explains a malformed archive, so it is reported first.
         let listed = list(&mut file);
-        let (sha512, checksum) = (file.finish()?, sibling(path, ".sha512"));
-        let expected = if_exists(fs::read_to_string(&checksum)).map_err(FileError::at(&checksum, "read"))?;
-        // Apache publishes the digest in upper case, in groups and on several lines.
-        ensure!(
-            expected.is_none_or(|text| String::from_iter(text.split_whitespace())
-                .to_lowercase()
-                .contains(&sha512)),
-            "{} does not have the digest in {}; download both again",
-            path.display(),
-            checksum.display()
-        );
+        let sha512 = file.finish()?;
+        verify_checksum(path, &sha512)?;
         let archive = listed.and_then(|entries| describe(&entries)).with_context(|| {
             format!(
                 "{} is not a binary release of Apache Kafka, such as kafka_2.13-4.4.0.tgz",
@@ -84,11 +77,11 @@ impl Archive {
     /// Returns true if it is installed, and fails if its directory has other content.
     pub(super) fn is_installed(&self) -> anyhow::Result<bool> {
         let home = self.home();
-        for file in self
+        let required = self
             .files
             .iter()
-            .filter(|it| it.starts_with("libs") || it.ends_with(START_SCRIPT))
-        {
+            .filter(|file| file.starts_with("libs") || file.ends_with(START_SCRIPT));
+        for file in required {
             ensure!(
                 !home.exists() || home.join(file).is_file(),
                 "{} lacks the archive's {}; add that file, or move the directory away if nothing uses it",
@@ -105,12 +98,13 @@ impl Archive {
     ///
     /// Fails if a file cannot be written, or the content has changed since [`Archive::open`].
     pub fn unpack(&self, content: impl Read, directory: &Path) -> anyhow::Result<PathBuf> {
-        let mut content = Hashed(content, Sha512::new());
+        let mut content = Hashed::new(content);
         let mut archive = tar::Archive::new(GzDecoder::new(&mut content));
         archive.set_mask(0o022);
         let unpacked = archive.unpack(directory);
+        let sha512 = content.finish()?;
         ensure!(
-            content.finish()? == self.sha512,
+            sha512 == self.sha512,
             "{} has changed since it was added to the plan; pass it to `kraft-bridge plan --refresh PLAN \
              --kafka-archive FILE`",
             self.path.display()
@@ -120,9 +114,25 @@ impl Archive {
     }
 }
 
+/// Fails if the archive at `path` has an adjacent `.sha512` file with another digest than `sha512`.
+fn verify_checksum(path: &Path, sha512: &str) -> anyhow::Result<()> {
+    let checksum = sibling(path, ".sha512");
+    let text = if_exists(fs::read_to_string(&checksum)).map_err(FileError::at(&checksum, "read"))?;
+    // Apache publishes the digest in upper case, in groups and on several lines.
+    let normalized = text.map(|text| String::from_iter(text.split_whitespace()).to_lowercase());
+    ensure!(
+        normalized.is_none_or(|text| text.contains(sha512)),
+        "{} does not have the digest in {}; download both again",
+        path.display(),
+        checksum.display()
+    );
+    Ok(())
+}
+
 /// Returns the path and the size of each file.
 fn list(content: impl Read) -> anyhow::Result<Vec<(PathBuf, u64)>> {
-    let (mut archive, mut entries) = (tar::Archive::new(GzDecoder::new(content)), Vec::new());
+    let mut archive = tar::Archive::new(GzDecoder::new(content));
+    let mut entries = Vec::new();
     for entry in archive.entries()? {
         let entry = entry?;
         if !entry.header().entry_type().is_dir() {
@@ -136,13 +146,14 @@ fn list(content: impl Read) -> anyhow::Result<Vec<(PathBuf, u64)>> {
 
 fn describe(entries: &[(PathBuf, u64)]) -> anyhow::Result<Archive> {
     let paths = entries.iter().map(|(path, _)| path);
-    let top = paths
-        .clone()
-        .find(|path| path.ends_with(START_SCRIPT))
-        .and_then(|path| path.ancestors().nth(2));
-    let top =
-        top.filter(|top| top.is_relative() && top.file_name().is_some() && !top.iter().any(|it| it == ".."));
-    let top = top.with_context(|| format!("it has no directory with {START_SCRIPT}"))?;
+    let start_script = paths.clone().find(|path| path.ends_with(START_SCRIPT));
+    let is_subdirectory = |path: &Path| {
+        path.is_relative() && path.file_name().is_some() && !path.iter().any(|part| part == "..")
+    };
+    let top = start_script
+        .and_then(|script| script.ancestors().nth(2))
+        .filter(|top| is_subdirectory(top))
+        .with_context(|| format!("it has no directory with {START_SCRIPT}"))?;
     let jars = paths.filter(|path| path.parent() == Some(&top.join("libs")));
     let versions = jars.filter_map(|path| {
         let version: KafkaVersion = jar_version(path.file_name()?.to_str()?)?.parse().ok()?;
@@ -166,18 +177,25 @@ fn describe(entries: &[(PathBuf, u64)]) -> anyhow::Result<Archive> {
 }
 
 impl<R: Read> Hashed<R> {
+    fn new(reader: R) -> Hashed<R> {
+        Hashed {
+            reader,
+            hasher: Sha512::new(),
+        }
+    }
+
     /// Reads the rest, and returns the digest in hexadecimal.
     fn finish(mut self) -> io::Result<String> {
         io::copy(&mut self, &mut io::sink())?;
-        Ok(hex::encode(self.1.finalize()))
+        Ok(hex::encode(self.hasher.finalize()))
     }
 }
 
 impl<R: Read> Read for Hashed<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0
-            .read(buffer)
-            .inspect(|length| self.1.update(&buffer[..*length]))
+        let length = self.reader.read(buffer)?;
+        self.hasher.update(&buffer[..length]);
+        Ok(length)
     }
 }
 
@@ -210,7 +228,9 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("k.tgz");
         fs::write(&path, content).unwrap();
-        checksum.inspect(|text| fs::write(sibling(&path, ".sha512"), text).unwrap());
+        if let Some(text) = checksum {
+            fs::write(sibling(&path, ".sha512"), text).unwrap();
+        }
         Archive::open(&path).map_err(|error| format!("{error:#}"))
     }
 
@@ -245,7 +265,8 @@ mod tests {
 
     #[test]
     fn only_the_content_that_was_opened_is_unpacked() {
-        let (archive, directory) = (open(&pack(&RELEASE), None).unwrap(), tempfile::tempdir().unwrap());
+        let archive = open(&pack(&RELEASE), None).unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let home = archive.unpack(&pack(&RELEASE)[..], directory.path()).unwrap();
         assert!(home.join(START_SCRIPT).is_file());
         let error = archive

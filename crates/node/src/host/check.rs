@@ -55,29 +55,41 @@ impl Check {
         let ledger = Ledger::read()?;
         let definitions: Vec<_> = self.0.into_iter().map(Definition::confirmed).try_collect()?;
         let missing = Vec::from_iter(definitions.iter().map(missing_software));
-        let bytes = BTreeSet::from_iter(missing.iter().flatten().flatten())
-            .iter()
-            .map(|(_, bytes)| bytes)
-            .sum();
-        let check = |(definition, missing): (&Definition, anyhow::Result<Option<(PathBuf, u64)>>)| {
+        // Nodes that run the same software share one installation.
+        let installations = BTreeSet::from_iter(missing.iter().flatten().flatten());
+        let total_bytes = installations.into_iter().map(|(_, bytes)| bytes).sum();
+
+        let mut results = Vec::new();
+        for (definition, missing) in definitions.iter().zip(missing) {
             let mut readiness = Readiness {
                 user: definition.broker.account.user.clone(),
                 ..Readiness::default()
             };
-            let result = missing
-                .and_then(|it| it.map_or(Ok(()), |(home, _)| readiness.check_installation(&home, bytes)));
-            let result = result.and_then(|()| readiness.check_start(definition, &ledger));
-            Readiness {
-                problem: result.err().map(|error| error_message(&error)),
-                ..readiness
+            if let Err(error) = readiness.check(definition, missing, total_bytes, &ledger) {
+                readiness.problem = Some(error_message(&error));
             }
-        };
-        Ok(definitions.iter().zip(missing).map(check).collect())
+            results.push(readiness);
+        }
+        Ok(results)
     }
 }
 
 impl Readiness {
-    /// `bytes` is the size of all software that the host lacks.
+    /// Fills in the fields up to the first problem. `missing` is the result of [`missing_software`].
+    fn check(
+        &mut self,
+        definition: &Definition,
+        missing: anyhow::Result<Option<(PathBuf, u64)>>,
+        total_bytes: u64,
+        ledger: &Ledger,
+    ) -> anyhow::Result<()> {
+        if let Some((home, _)) = missing? {
+            self.check_installation(&home, total_bytes)?;
+        }
+        self.check_start(definition, ledger)
+    }
+
+    /// Fails unless software can be installed in `home`. `bytes` is the size of all software that the host lacks.
     fn check_installation(&mut self, home: &Path, bytes: u64) -> anyhow::Result<()> {
         self.lacks_software = true;
         self.paths.insert(home.to_owned());
@@ -90,26 +102,19 @@ impl Readiness {
     }
 
     fn check_start(&mut self, definition: &Definition, ledger: &Ledger) -> anyhow::Result<()> {
-        let (resolved, user) = (
-            Resolved::new(definition, ledger)?,
-            definition.broker.account.find()?,
-        );
+        let resolved = Resolved::new(definition, ledger)?;
+        let user = definition.broker.account.find()?;
         self.lacks_user = user.is_none();
         self.command = resolved.command.join(" ");
-        self.paths.extend(
-            resolved
-                .files
-                .iter()
-                .map(|it| it.path.clone())
-                .chain(definition.copies()),
-        );
-        self.paths.extend(
-            definition
-                .directories()
-                .into_iter()
-                .chain([render::hold(&definition.unit).path, LEDGER.into()]),
-        );
-        self.paths.iter().try_for_each(|path| require_space(path, 0))?;
+        self.paths
+            .extend(resolved.files.iter().map(|file| file.path.clone()));
+        self.paths.extend(definition.copies());
+        self.paths.extend(definition.directories());
+        self.paths.insert(render::hold(&definition.unit).path);
+        self.paths.insert(LEDGER.into());
+        for path in &self.paths {
+            require_space(path, 0)?;
+        }
         ledger.require_unclaimed(definition, &resolved.files)?;
         let shown = Properties::of(&definition.unit)?;
         match &definition.role {
@@ -134,40 +139,27 @@ impl Readiness {
 
     /// Fails unless the user reaches the program, the configuration, the agents and the JAAS file, and can write its logs.
     fn check_access(&self, definition: &Definition, resolved: &Resolved, user: &User) -> anyhow::Result<()> {
-        let inputs = environment::options(&resolved.variables).filter_map(|option| {
-            let agent = option
-                .strip_prefix("-javaagent:")
-                .and_then(|it| it.split('=').next());
-            agent.or(option
-                .strip_prefix(environment::JAAS)
-                .map(|it| it.trim_start_matches('=').trim_start_matches("file:")))
-        });
+        let name = &definition.broker.account.user;
+        let inputs = environment::options(&resolved.variables).filter_map(input_file);
         let program = Some(resolved.command[0].as_str()).filter(|_| !self.lacks_software);
         let files = inputs
             .chain(program)
-            .map(|it| definition.directory().join(it))
-            .filter(|it| !self.paths.contains(it));
+            .map(|file| definition.directory().join(file))
+            .filter(|path| !self.paths.contains(path));
         // Looking up `.` requires the permission to enter the directory.
-        let directory = nearest_existing(parent(&definition.path(""))).join(".");
-        let (name, _user) = (&definition.broker.account.user, user.act()?);
-        for path in files.chain([directory]) {
+        let config_directory = nearest_existing(parent(&definition.path(""))).join(".");
+
+        // Root passes every permission check, so those below must have only the permissions of Kafka's user.
+        let _as_kafka = user.act()?;
+        for path in files.chain([config_directory]) {
             fs::metadata(&path).with_context(|| format!("user {name} cannot reach {}", path.display()))?;
         }
         // Java 17 exits if it cannot create its GC log, where Java 8 only warned.
-        let logs = resolved
-            .variables
-            .get(LOG_DIR)
-            .map(|it| definition.directory().join(it));
-        let output = definition
-            .broker
-            .output
-            .clone()
-            .filter(|_| definition.controller().is_none());
-        let paths = logs
-            .into_iter()
-            .chain(output.map(|(file, _)| file))
-            .filter(|_| !resolved.files.is_empty());
-        for path in paths.filter(|it| it.exists() || !self.paths.contains(it)) {
+        for path in log_paths(definition, resolved) {
+            let will_be_created = !path.exists() && self.paths.contains(&path);
+            if will_be_created {
+                continue;
+            }
             let access = accessat(CWD, nearest_existing(&path), Access::WRITE_OK, AtFlags::EACCESS);
             ensure!(
                 access != Err(Errno::ACCESS),
@@ -179,6 +171,32 @@ impl Readiness {
     }
 }
 
+/// Returns the agent's jar or the JAAS file that a JVM option names.
+fn input_file(option: &str) -> Option<&str> {
+    if let Some(agent) = option.strip_prefix("-javaagent:") {
+        return agent.split('=').next();
+    }
+    let jaas = option.strip_prefix(environment::JAAS)?;
+    Some(jaas.trim_start_matches('=').trim_start_matches("file:"))
+}
+
+/// Returns the directory of a node's application logs and the file for its stdout, unless no file of the node changes.
+fn log_paths(definition: &Definition, resolved: &Resolved) -> Vec<PathBuf> {
+    let mut paths = Vec::new();
+    if resolved.files.is_empty() {
+        return paths;
+    }
+    if let Some(directory) = resolved.variables.get(LOG_DIR) {
+        paths.push(definition.directory().join(directory));
+    }
+    if definition.controller().is_none()
+        && let Some((file, _)) = &definition.broker.output
+    {
+        paths.push(file.clone());
+    }
+    paths
+}
+
 /// Returns the directory and the size of the software, unless it is installed.
 fn missing_software(definition: &Definition) -> anyhow::Result<Option<(PathBuf, u64)>> {
     Ok(match &definition.software {
@@ -186,9 +204,13 @@ fn missing_software(definition: &Definition) -> anyhow::Result<Option<(PathBuf, 
             Some((archive.home(), archive.unpacked_bytes))
         }
         Software::Bridge(_) if !has_bridge()? => {
-            Some((BRIDGE_HOME.into(), env::current_exe()?.metadata()?.len()))
+            let program = env::current_exe()?.metadata()?;
+            Some((BRIDGE_HOME.into(), program.len()))
         }
-        Software::Old => check_old_release(&definition.broker).map(|()| None)?,
+        Software::Old => {
+            check_old_release(&definition.broker)?;
+            None
+        }
         _ => None,
     })
 }
@@ -197,7 +219,7 @@ fn missing_software(definition: &Definition) -> anyhow::Result<Option<(PathBuf, 
 fn check_old_release(broker: &Broker) -> anyhow::Result<()> {
     let version = broker.version.as_deref().and_then(apache_version);
     ensure!(
-        version.is_none_or(|it| it.0 < 4),
+        version.is_none_or(|version| version.0 < 4),
         "the broker has never run a release for ZooKeeper on this host; revert to another release than the \
          source with --to, whose archive is then installed"
     );
@@ -216,13 +238,13 @@ fn check_kept_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {
         state == "loaded",
         "{unit} is {state}; restore the unit, and run `systemctl daemon-reload`"
     );
-    for path in shown
-        .files()
-        .skip(1)
-        .filter(|it| it.file_name() > Some(DROP_IN.as_ref()) && !it.ends_with(HOLD_DROP_IN))
-    {
+    let drop_ins = shown.files().skip(1);
+    let later =
+        drop_ins.filter(|path| path.file_name() > Some(DROP_IN.as_ref()) && !path.ends_with(HOLD_DROP_IN));
+    for path in later {
+        let text = fs::read_to_string(&path)?;
         ensure!(
-            !fs::read_to_string(&path)?.contains("ExecStart="),
+            !text.contains("ExecStart="),
             "{} would take precedence over {DROP_IN}; give it a name that sorts earlier",
             path.display()
         );
@@ -232,12 +254,12 @@ fn check_kept_unit(unit: &str, shown: &Properties) -> anyhow::Result<()> {
 
 /// Fails if a broker's unit starts or needs one of the `controllers`.
 fn require_independent(unit: &str, shown: &Properties, controllers: &[String]) -> anyhow::Result<()> {
-    for other in dependencies::DIRECTIVES
+    let needed = dependencies::DIRECTIVES
         .iter()
-        .flat_map(|name| shown.get(name).split_whitespace())
-    {
+        .flat_map(|name| shown.get(name).split_whitespace());
+    for other in needed {
         ensure!(
-            controllers.iter().all(|it| it != other),
+            controllers.iter().all(|controller| controller != other),
             "{unit} depends on {other}, which must remain stopped after a rollback; keep only `After={other}` in \
              {unit}, and run `systemctl daemon-reload`"
         );
@@ -246,7 +268,8 @@ fn require_independent(unit: &str, shown: &Properties, controllers: &[String]) -
 }
 
 fn check_controller(definition: &Definition, resolved: &Resolved, shown: &Properties) -> anyhow::Result<()> {
-    let (unit, file) = (&definition.unit, shown.get("FragmentPath"));
+    let unit = &definition.unit;
+    let file = shown.get("FragmentPath");
     ensure!(
         file.is_empty() || parent(file.as_ref()) == Path::new(UNITS),
         "{file} already defines {unit}; remove it, or choose another host with --controller"
@@ -263,15 +286,14 @@ fn check_controller(definition: &Definition, resolved: &Resolved, shown: &Proper
 
 fn require_space(path: &Path, bytes: u64) -> anyhow::Result<()> {
     let existing = nearest_existing(path);
-    let (status, name) = (statvfs(existing)?, existing.display());
+    let status = statvfs(existing)?;
+    let name = existing.display();
     ensure!(
         !status.f_flag.contains(StatVfsMountFlags::RDONLY),
         "{name} is read-only; mount it for writing"
     );
-    let (free, needed) = (
-        status.f_bavail.saturating_mul(status.f_frsize),
-        bytes + RESERVE_BYTES,
-    );
+    let free = status.f_bavail.saturating_mul(status.f_frsize);
+    let needed = bytes + RESERVE_BYTES;
     ensure!(
         free >= needed,
         "{name} has {} MiB free, and needs {} MiB; make room",

@@ -37,12 +37,8 @@ pub(super) struct ClassPath {
 impl ClassPath {
     /// Reads the class path of a process with this working directory.
     pub(super) fn read(text: &str, directory: &Path) -> ClassPath {
-        let entries = Vec::from_iter(
-            text.split(':')
-                .filter(|it| !it.is_empty())
-                .map(|it| directory.join(it))
-                .unique(),
-        );
+        let entries = text.split(':').filter(|entry| !entry.is_empty());
+        let entries = Vec::from_iter(entries.map(|entry| directory.join(entry)).unique());
         let jars = Vec::from_iter(entries.iter().flat_map(|entry| expand(entry)));
         let cores = jars.iter().filter(|jar| jar_version(name(jar)).is_some());
         let Some(core) =
@@ -52,11 +48,13 @@ impl ClassPath {
         };
         let bin = core
             .to_str()
-            .and_then(|it| Some(Path::new(it.split_once(SCRIPT_MARK)?.0).join("bin")));
+            .and_then(|path| path.split_once(SCRIPT_MARK))
+            .map(|(home, _)| Path::new(home).join("bin"));
         // CLASSPATH can name the same directory in another way.
-        let real = |path: &Path| path.parent().and_then(|it| it.canonicalize().ok());
-        let is_own =
-            |path: &Path| real(path) == real(core) || bin.as_ref().is_some_and(|it| path.starts_with(it));
+        let real_parent = |path: &Path| path.parent().and_then(|parent| parent.canonicalize().ok());
+        let is_own = |path: &Path| {
+            real_parent(path) == real_parent(core) || bin.as_ref().is_some_and(|bin| path.starts_with(bin))
+        };
         let is_added = |jar: &&PathBuf| {
             jar.parent() == core.parent()
                 && name(jar).ends_with(".jar")
@@ -64,7 +62,7 @@ impl ClassPath {
         };
         let scripts = bin
             .iter()
-            .flat_map(|bin| ["kafka-server-start.sh", "kafka-server-start"].map(|it| bin.join(it)));
+            .flat_map(|bin| ["kafka-server-start.sh", "kafka-server-start"].map(|script| bin.join(script)));
         ClassPath {
             version: jar_version(name(core)),
             jar: core.clone(),
@@ -96,7 +94,9 @@ pub(super) fn has_class(jar: &[u8], classes: &[String]) -> bool {
 }
 
 fn name(path: &Path) -> &str {
-    path.file_name().and_then(|it| it.to_str()).unwrap_or_default()
+    path.file_name()
+        .and_then(|name| name.to_str())
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -17,22 +17,23 @@ pub(super) const DIRECTIVES: [&str; 6] = ["Requires", "Requisite", "BindsTo", "P
 
 /// Returns the unit's files that depend on ZooKeeper, without those dependencies, and the units that they named.
 pub(super) fn remove(unit: &str, ledger: &Ledger) -> anyhow::Result<(Vec<File>, BTreeSet<String>)> {
-    let servers = Vec::from_iter(
-        Process::list()?
-            .into_iter()
-            .filter(Process::is_zookeeper)
-            .filter_map(|it| it.unit),
-    );
-    let is_zookeeper = |name: &str| name.contains("zookeeper") || servers.iter().any(|it| it == name);
-    let (mut files, mut removed) = (Vec::new(), BTreeSet::new());
+    let servers = Process::list()?.into_iter().filter(Process::is_zookeeper);
+    let server_units = Vec::from_iter(servers.filter_map(|server| server.unit));
+    let is_zookeeper =
+        |name: &str| name.contains("zookeeper") || server_units.iter().any(|server| server == name);
+    let shown = Properties::of(unit)?;
     // After an interruption, systemd can list a drop-in that no longer exists.
-    for path in Properties::of(unit)?
+    let paths = shown
         .files()
-        .filter(|it| it.exists() && !it.ends_with(ZOOKEEPER_DROP_IN))
-    {
+        .filter(|path| path.exists() && !path.ends_with(ZOOKEEPER_DROP_IN));
+
+    let mut files = Vec::new();
+    let mut removed = BTreeSet::new();
+    for path in paths {
         let text = fs::read(&path).map_err(FileError::at(&path, "read"))?;
         let text = String::from_utf8_lossy(&text);
-        let ((edited, undo), target) = (strip(&text, is_zookeeper, &mut removed), editable(&path, unit));
+        let (edited, undo) = strip(&text, is_zookeeper, &mut removed);
+        let target = editable(&path, unit);
         if edited != text || ledger.is_edited(unit, &target) {
             files.push(File::edit_of(&path, target, edited, undo)?);
         }
@@ -42,7 +43,7 @@ pub(super) fn remove(unit: &str, ledger: &Ledger) -> anyhow::Result<(Vec<File>, 
 
 /// Returns the file itself, or the one that overrides the file of a package or the template of several instances.
 fn editable(path: &Path, unit: &str) -> PathBuf {
-    match path.file_name().and_then(|it| it.to_str()) {
+    match path.file_name().and_then(|name| name.to_str()) {
         Some(name) if name.ends_with(".conf") => drop_in(unit, name),
         _ => Path::new(UNITS).join(unit),
     }
@@ -54,40 +55,36 @@ fn strip(
     is_zookeeper: impl Fn(&str) -> bool,
     removed: &mut BTreeSet<String>,
 ) -> (String, String) {
-    let mut undo = String::new();
     let lines = Vec::from_iter(text.split_inclusive('\n'));
     let entries = lines
         .chunk_by(|line, _| line.ends_with("\\\n"))
         .map(<[&str]>::concat);
-    let edit = |entry: String| {
+    let mut edited = String::new();
+    let mut undo = String::new();
+    for entry in entries {
         let (key, value) = entry.split_once('=').unwrap_or_default();
-        let words = value.split_whitespace().filter(|it| *it != "\\");
-        let (dropped, kept): (Vec<_>, Vec<_>) = words.partition(|it| is_zookeeper(it));
+        let words = value.split_whitespace().filter(|word| *word != "\\");
+        let (dropped, kept): (Vec<_>, Vec<_>) = words.partition(|word| is_zookeeper(word));
         match key.trim() {
-            "ExecStartPre" if waits_for_zookeeper(value) => {
-                undo += &format!("\n[Service]\n{entry}");
-                String::new()
-            }
+            "ExecStartPre" if waits_for_zookeeper(value) => undo += &format!("\n[Service]\n{entry}"),
             key if DIRECTIVES.contains(&key) && !dropped.is_empty() => {
                 undo += &format!("\n[Unit]\n{entry}");
                 removed.extend(dropped.into_iter().map(str::to_owned));
-                if kept.is_empty() {
-                    String::new()
-                } else {
-                    format!("{key}={}\n", kept.join(" "))
+                if !kept.is_empty() {
+                    edited += &format!("{key}={}\n", kept.join(" "));
                 }
             }
-            _ => entry.clone(),
+            _ => edited += &entry,
         }
-    };
-    (entries.map(edit).collect(), undo)
+    }
+    (edited, undo)
 }
 
 /// Returns true if a command has ZooKeeper's default port.
 pub(super) fn waits_for_zookeeper(command: &str) -> bool {
     command
-        .split(|it: char| !it.is_alphanumeric())
-        .any(|it| it == "2181")
+        .split(|character: char| !character.is_alphanumeric())
+        .any(|word| word == "2181")
 }
 
 #[cfg(test)]

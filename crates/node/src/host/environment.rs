@@ -53,7 +53,43 @@ pub fn of_broker(broker: &Broker) -> Variables {
             && !TRANSIENT.contains(&name.as_str())
             && !starts_with_any(name, &TRANSIENT_PREFIXES)
     });
-    // A script can also set a variable without exporting it.
+    add_unexported_options(broker, &mut variables);
+    edit_options(&mut variables, |option| {
+        match option.strip_prefix(JAAS) {
+            // A rehearsal, and a controller on another host, have another working directory.
+            Some(path) if !path.contains([':', '=']) => {
+                Some(format!("{JAAS}{}", broker.directory.join(path).display()))
+            }
+            _ => (!is_added_by_script(broker, option)).then(|| option.to_owned()),
+        }
+    });
+    variables.retain(|name, value| broker.variables.contains_key(name) || !value.split(' ').all(is_default));
+    let logs = broker
+        .options
+        .iter()
+        .find_map(|option| option.strip_prefix(LOG_DIR_OPTION));
+    if let Some(path) = logs {
+        variables.insert(LOG_DIR.to_owned(), path.to_owned());
+    }
+    if logs.is_none() && broker.start_script.is_none() {
+        // By default, the script would add a GC log in the installation, which belongs to root.
+        variables
+            .entry(EXTRA.to_owned())
+            .or_insert("-name kafkaServer".to_owned());
+    }
+    // The option that the script has derived from this variable is kept, and must not appear twice.
+    if let Some(value) = variables.get_mut("KAFKA_DEBUG") {
+        value.clear();
+    }
+    if !broker.plugins.is_empty() || broker.unit.variables.contains_key("CLASSPATH") {
+        let class_path = broker.plugins.iter().map(|plugin| plugin.display()).join(":");
+        variables.insert("CLASSPATH".to_owned(), class_path);
+    }
+    variables
+}
+
+/// Adds the JVM options that none of a broker's variables contains. A script can set a variable without exporting it.
+fn add_unexported_options(broker: &Broker, variables: &mut Variables) {
     let exported = joined_options(options(&broker.variables));
     let mut added = joined_options(broker.options.iter().map(String::as_str));
     added.retain(|option| !exported.contains(option));
@@ -69,62 +105,26 @@ pub fn of_broker(broker: &Broker) -> Variables {
     for (name, options) in from_options(&added).into_iter().chain(logs) {
         *variables.entry(name).or_default() += &format!(" {options}");
     }
-    edit_options(&mut variables, |option| {
-        match option.strip_prefix(JAAS) {
-            // A rehearsal, and a controller on another host, have another working directory.
-            Some(path) if !path.contains([':', '=']) => {
-                Some(format!("{JAAS}{}", broker.directory.join(path).display()))
-            }
-            _ => (!is_added_by_script(broker, option)).then(|| option.to_owned()),
-        }
-    });
-    let is_default = |it: &str| {
-        DEFAULT_TUNING.contains(&it)
-            || it
-                .strip_prefix(MANAGEMENT)
-                .is_some_and(|it| DEFAULT_JMX.contains(&it))
-    };
-    variables.retain(|name, value| broker.variables.contains_key(name) || !value.split(' ').all(is_default));
-    let logs = broker
-        .options
-        .iter()
-        .find_map(|it| it.strip_prefix(LOG_DIR_OPTION));
-    variables.extend(logs.map(|path| (LOG_DIR.to_owned(), path.to_owned())));
-    if logs.is_none() && broker.start_script.is_none() {
-        // By default, the script would add a GC log in the installation, which belongs to root.
-        variables
-            .entry(EXTRA.to_owned())
-            .or_insert("-name kafkaServer".to_owned());
-    }
-    // The option that the script has derived from it is carried, and must not appear twice.
-    variables
-        .entry("KAFKA_DEBUG".to_owned())
-        .and_modify(String::clear);
-    if !broker.plugins.is_empty() || broker.unit.variables.contains_key("CLASSPATH") {
-        variables.insert(
-            "CLASSPATH".to_owned(),
-            broker.plugins.iter().map(|it| it.display()).join(":"),
-        );
-    }
-    variables
 }
 
 /// Returns all variables of a dedicated controller. It shares no port and no output with the broker.
 pub(super) fn of_controller(definition: &Definition, controller: &Controller) -> Variables {
     let mut variables = of_broker(&definition.broker);
-    let heap = controller_heap(
-        &options(&variables)
-            .filter(|it| starts_with_any(it, &HEAP_OPTIONS))
-            .join(" "),
-    );
+    let broker_heap = options(&variables)
+        .filter(|option| starts_with_any(option, &HEAP_OPTIONS))
+        .join(" ");
+    let heap = controller_heap(&broker_heap);
     let is_elsewhere = controller.copies.is_some();
     edit_options(&mut variables, |option| {
         let is_agent = starts_with_any(option, &AGENTS);
+        // The port of such an agent is its default, or is set in a file.
+        let has_hidden_port = is_agent && ports_in(option).next().is_none();
+        let names_broker_host =
+            option.starts_with(RMI_HOST) || bound_host(option).is_some_and(is_own_address);
         let is_dropped = starts_with_any(option, &HEAP_OPTIONS)
             || starts_with_any(option, &ONLY_FOR_BROKER)
-            // The port of such an agent is its default, or is set in a file.
-            || (is_agent && ports_in(option).next().is_none())
-            || (is_elsewhere && (option.starts_with(RMI_HOST) || bound_host(option).is_some_and(is_own_address)));
+            || has_hidden_port
+            || (is_elsewhere && names_broker_host);
         (!is_dropped).then(|| shift_ports(option, controller.port_offset))
     });
     variables.retain(|name, value| !value.is_empty() && name != GC_LOG);
@@ -146,32 +146,26 @@ pub(super) fn of_controller(definition: &Definition, controller: &Controller) ->
 
 /// Returns a broker with the changes that the operator has since made to the variables of its `unit`.
 pub(super) fn updated(broker: &Broker, unit: Variables) -> Broker {
-    let (old, mut new) = (&broker.unit.variables, broker.clone());
-    for name in old
-        .keys()
-        .chain(unit.keys())
-        .unique()
-        .filter(|name| old.get(*name) != unit.get(*name))
-    {
-        let (mut before, after) = (new.variables.remove(name).unwrap_or_default(), unit.get(name));
-        new.variables
-            .extend(after.map(|value| (name.clone(), value.clone())));
+    let old = &broker.unit.variables;
+    let mut new = broker.clone();
+    let names = old.keys().chain(unit.keys()).unique();
+    for name in names.filter(|name| old.get(*name) != unit.get(*name)) {
+        let mut before = new.variables.remove(name).unwrap_or_default();
         if name == OPTIONS {
             // Kafka's scripts have no default for it, so the other options are those that a wrapper has appended.
             before = old.get(name).cloned().unwrap_or_default();
         }
-        new.options.retain(|it| match name.as_str() {
-            "JMX_PORT" => !starts_with_any(it, &[JMX_PORT, RMI_PORT]),
-            LOG_DIR => !it.starts_with(LOG_DIR_OPTION),
-            _ => it.starts_with(LOG_DIR_OPTION) || !before.split_whitespace().contains(it.as_str()),
+        new.options.retain(|option| match name.as_str() {
+            "JMX_PORT" => !starts_with_any(option, &[JMX_PORT, RMI_PORT]),
+            LOG_DIR => !option.starts_with(LOG_DIR_OPTION),
+            _ => option.starts_with(LOG_DIR_OPTION) || !before.split_whitespace().contains(option.as_str()),
         });
-        let added = after.filter(|_| READ_BY_SCRIPT.contains(&name.as_str()));
-        new.options.extend(
-            added
-                .iter()
-                .flat_map(|it| it.split_whitespace())
-                .map(str::to_owned),
-        );
+        if let Some(after) = unit.get(name) {
+            new.variables.insert(name.clone(), after.clone());
+            if READ_BY_SCRIPT.contains(&name.as_str()) {
+                new.options.extend(after.split_whitespace().map(str::to_owned));
+            }
+        }
     }
     new.unit.variables = unit;
     new
@@ -195,19 +189,19 @@ pub(super) fn option_variables(variables: &Variables) -> impl Iterator<Item = (&
 
 /// Returns true if a controller on another host would make use of a broker's option.
 pub(super) fn is_for_controller(option: &str) -> bool {
-    let is_default = option
-        .strip_prefix(MANAGEMENT)
-        .is_some_and(|rest| DEFAULT_JMX.contains(&rest));
     // The other words are the arguments of Kafka's script.
     let is_of_jvm = starts_with_any(option, &["-D", "-X", "--"]) || starts_with_any(option, &AGENTS);
-    is_of_jvm && !is_default && !starts_with_any(option, &ONLY_FOR_BROKER) && !option.starts_with(RMI_HOST)
+    is_of_jvm
+        && !is_default_jmx(option)
+        && !starts_with_any(option, &ONLY_FOR_BROKER)
+        && !option.starts_with(RMI_HOST)
 }
 
 /// Returns the ports of the agents and of JMX.
 pub fn ports(variables: &Variables) -> BTreeSet<u16> {
     options(variables)
         .flat_map(ports_in)
-        .chain(variables.get("JMX_PORT").and_then(|it| port(it)))
+        .chain(variables.get("JMX_PORT").and_then(|value| port(value)))
         .collect()
 }
 
@@ -216,7 +210,7 @@ pub(super) fn inputs(broker: &Broker) -> impl Iterator<Item = &String> {
     let own = broker
         .options
         .iter()
-        .filter(|it| !it.starts_with("-X") && !starts_with_any(it, &ONLY_FOR_BROKER));
+        .filter(|option| !option.starts_with("-X") && !starts_with_any(option, &ONLY_FOR_BROKER));
     READ_BY_JAVA
         .iter()
         .filter_map(|name| broker.variables.get(*name))
@@ -237,18 +231,15 @@ pub fn is_input(broker: &Broker, file: &Path) -> bool {
 pub fn jaas(broker: &Broker) -> Option<PathBuf> {
     let options = inputs(broker).join(" ");
     let value = crate::kafka::variables::option(&options, JAAS)?;
-    Some(
-        broker
-            .directory
-            .join(value.trim_start_matches('=').trim_start_matches("file:")),
-    )
+    let path = value.trim_start_matches('=').trim_start_matches("file:");
+    Some(broker.directory.join(path))
 }
 
 /// Returns the URL of a broker's JMX exporter or Jolokia agent, with `{host}` for its host.
 pub fn metrics_url(broker: &Broker) -> Option<String> {
     let agents = inputs(broker)
-        .flat_map(|it| it.split_whitespace())
-        .filter(|it| it.starts_with("-javaagent:"));
+        .flat_map(|text| text.split_whitespace())
+        .filter(|option| option.starts_with("-javaagent:"));
     let urls = agents.filter_map(|agent| {
         let path = if agent.contains("port=") {
             "jolokia"
@@ -265,21 +256,30 @@ fn is_named(file: &Path, entry: &Path) -> bool {
     entry == file || (entry.ends_with("*") && entry.parent() == file.parent())
 }
 
+/// Returns true for an option that Kafka's scripts apply by default.
+fn is_default(option: &str) -> bool {
+    DEFAULT_TUNING.contains(&option) || is_default_jmx(option)
+}
+
+fn is_default_jmx(option: &str) -> bool {
+    option
+        .strip_prefix(MANAGEMENT)
+        .is_some_and(|rest| DEFAULT_JMX.contains(&rest))
+}
+
 /// Returns true for an option that Kafka's scripts derive from an argument or from another variable.
 fn is_added_by_script(broker: &Broker, option: &str) -> bool {
     let port = broker.variables.get("JMX_PORT");
     let is_port = port.is_some_and(|port| {
         [JMX_PORT, RMI_PORT]
             .iter()
-            .any(|it| option.strip_prefix(it) == Some(port))
+            .any(|prefix| option.strip_prefix(prefix) == Some(port))
     });
-    let is_log_dir = option.starts_with(LOG_DIR_OPTION)
-        && broker
-            .options
-            .iter()
-            .filter(|it| it.starts_with(LOG_DIR_OPTION))
-            .skip(1)
-            .all(|it| it != option);
+    let log_dirs = broker
+        .options
+        .iter()
+        .filter(|other| other.starts_with(LOG_DIR_OPTION));
+    let is_log_dir = option.starts_with(LOG_DIR_OPTION) && log_dirs.skip(1).all(|later| later != option);
     option == "-daemon" || ((is_port || is_log_dir) && !options(&broker.unit.variables).contains(&option))
 }
 
@@ -297,13 +297,10 @@ fn bound_host(option: &str) -> Option<&str> {
         .split_once("host=")
         .and_then(|(_, rest)| rest.split(',').next());
     let leading = || {
-        Some(
-            option
-                .split_once('=')?
-                .1
-                .split_once(&format!(":{}", ports_in(option).next()?))?
-                .0,
-        )
+        let (_, arguments) = option.split_once('=')?;
+        let port = ports_in(option).next()?;
+        let (host, _) = arguments.split_once(&format!(":{port}"))?;
+        Some(host)
     };
     named.or_else(leading).filter(|_| can_listen(option))
 }

@@ -29,7 +29,8 @@ pub struct Install {
 
 impl Install {
     pub(super) fn run(self, input: impl Read) -> anyhow::Result<()> {
-        let (definition, mut ledger) = (&self.definition.confirmed()?, Ledger::lock()?);
+        let definition = &self.definition.confirmed()?;
+        let mut ledger = Ledger::lock()?;
         match &definition.software {
             Software::Release(archive) if !archive.is_installed()? => unpack(archive, input, &mut ledger)?,
             Software::Bridge(_) if !has_bridge()? => copy_bridge(&mut ledger)?,
@@ -40,23 +41,25 @@ impl Install {
         }
         create_account(&definition.broker.account)?;
         for directory in definition.directories() {
-            ledger.create_directory(
-                &directory,
-                Access::of(&definition.broker.account.require()?, 0o700),
-            )?;
+            let user = definition.broker.account.require()?;
+            ledger.create_directory(&directory, Access::of(&user, 0o700))?;
         }
         let copies = self
             .copies
             .into_iter()
-            .map(|(path, it)| File::new(definition.copy_of(&path), it.0, Kind::OfKafka));
+            .map(|(path, content)| File::new(definition.copy_of(&path), content.0, Kind::OfKafka));
         ledger.write_all(definition, &Vec::from_iter(copies))
     }
 }
 
 /// Returns true if this build is installed for the controllers.
 pub(super) fn has_bridge() -> anyhow::Result<bool> {
-    let installed = if_exists(fs::read(Path::new(BRIDGE_HOME).join("kraft-bridge")))?;
-    Ok(installed.is_some() && installed == Some(fs::read(env::current_exe()?)?))
+    let path = Path::new(BRIDGE_HOME).join("kraft-bridge");
+    let Some(installed) = if_exists(fs::read(path))? else {
+        return Ok(false);
+    };
+    let running = fs::read(env::current_exe()?)?;
+    Ok(installed == running)
 }
 
 fn copy_bridge(ledger: &mut Ledger) -> anyhow::Result<()> {
@@ -66,16 +69,15 @@ fn copy_bridge(ledger: &mut Ledger) -> anyhow::Result<()> {
         ledger.software.insert(home.to_owned(), 1);
     }
     ledger.create_directory(home, Access::own(0o755))?;
-    Ok(replace_with_access(
-        &home.join("kraft-bridge"),
-        &fs::read(env::current_exe()?)?,
-        Access::own(0o755),
-    )?)
+    let program = fs::read(env::current_exe()?)?;
+    replace_with_access(&home.join("kraft-bridge"), &program, Access::own(0o755))?;
+    Ok(())
 }
 
 /// Installs a release completely or not at all.
 fn unpack(archive: &Archive, input: impl Read, ledger: &mut Ledger) -> anyhow::Result<()> {
-    let (home, temporary) = (archive.home(), sibling(&archive.home(), TEMPORARY_SUFFIX));
+    let home = archive.home();
+    let temporary = sibling(&home, TEMPORARY_SUFFIX);
     let discard = || if_exists(fs::remove_dir_all(&temporary)).map_err(FileError::at(&temporary, "remove"));
     ledger.create_directory(parent(&home), Access::own(0o755))?;
     ledger.software.insert(home.clone(), archive.files.len());

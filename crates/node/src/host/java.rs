@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
@@ -60,39 +60,56 @@ pub(super) fn choose(definition: &Definition, ledger: &Ledger) -> anyhow::Result
         if feature_release(&own) >= Some(required) {
             return Ok(own);
         }
-        owners.extend(definition.broker.account.find()?.map(|user| user.uid));
+        if let Some(user) = definition.broker.account.find()? {
+            owners.push(user.uid);
+        }
     }
+    let best = best_installed(required, &owners, &definition.broker.runtime);
+    let default = Some(PathBuf::from(DEFAULT)).filter(|java| feature_release(java) >= Some(required));
+    best.or(default).with_context(|| {
+        format!(
+            "Java {required} or later is not installed; {}",
+            installation_hint()
+        )
+    })
+}
+
+/// Returns a launcher in [`LOCATIONS`] that has at least the `required` release and belongs to the `owners`: one that
+/// leads to the `preferred` runtime, or else the oldest.
+fn best_installed(required: u32, owners: &[u32], preferred: &Path) -> Option<PathBuf> {
     let homes = LOCATIONS.iter().flat_map(fs::read_dir).flatten().flatten();
     let launchers = homes.map(|home| home.path().join("bin/java"));
     // The owner of the home or of `bin` could replace the launcher.
     let is_owned = |path: &Path| path.metadata().is_ok_and(|file| owners.contains(&file.uid()));
     let trusted = launchers.filter(|java| java.ancestors().take(3).all(is_owned));
     let suitable = trusted.filter_map(|java| {
-        Some((
-            feature_release(&java).filter(|release| *release >= required)?,
-            java,
-        ))
+        let release = feature_release(&java)?;
+        (release >= required).then_some((release, java))
     });
-    // A short name with the release, such as `jre-17`, is a link that survives updates.
     let best = suitable.min_by_key(|(release, java)| {
+        let is_preferred = java.canonicalize().is_ok_and(|runtime| runtime == preferred);
+        // A short name with the release, such as `jre-17`, is a link that survives updates.
+        let names_release = java.to_string_lossy().contains(&release.to_string());
         (
-            java.canonicalize().ok().as_ref() != Some(&definition.broker.runtime),
+            !is_preferred,
             *release,
-            !java.to_string_lossy().contains(&release.to_string()),
+            !names_release,
             java.as_os_str().len(),
             java.clone(),
         )
     });
-    let default = Some(PathBuf::from(DEFAULT)).filter(|java| feature_release(java) >= Some(required));
-    best.map(|(_, java)| java).or(default).with_context(|| {
-        let known = PACKAGES
-            .iter()
-            .find(|(tool, _)| Path::new("/usr/bin").join(tool).exists());
-        let fix = known.map_or("unpack one in /opt".to_owned(), |(tool, package)| {
-            format!("run `{tool} install {package}`")
-        });
-        format!("Java {required} or later is not installed; {fix}")
-    })
+    best.map(|(_, java)| java)
+}
+
+/// Returns the instruction for installing Java on this host.
+fn installation_hint() -> String {
+    let known = PACKAGES
+        .iter()
+        .find(|(tool, _)| Path::new("/usr/bin").join(tool).exists());
+    match known {
+        Some((tool, package)) => format!("run `{tool} install {package}`"),
+        None => "unpack one in /opt".to_owned(),
+    }
 }
 
 /// Returns the path of the runtime that a broker ran with. Installing another one can redirect `/usr/bin/java`.
@@ -100,11 +117,10 @@ pub(super) fn own(broker: &Broker) -> PathBuf {
     let is_redirected =
         broker.runtime.exists() && feature_release(&broker.launcher) != feature_release(&broker.runtime);
     if is_redirected {
-        &broker.runtime
+        broker.runtime.clone()
     } else {
-        &broker.launcher
+        broker.launcher.clone()
     }
-    .clone()
 }
 
 /// Returns the feature release of a runtime; `None` if it does not exist. Some packages of Java 8 do not state it.
@@ -124,15 +140,16 @@ pub(super) fn try_options<'a>(
     user: &User,
     options: impl Iterator<Item = &'a str>,
 ) -> anyhow::Result<()> {
-    let tried = options.filter(|it| {
-        starts_with_any(it, &["-X", "-d64", "-Djava.ext.dirs", "-Djava.endorsed.dirs"])
-            && !starts_with_any(it, &HEAP_OPTIONS)
-            && !starts_with_any(it, &NOT_TRIED)
+    let tried = options.filter(|option| {
+        starts_with_any(option, &["-X", "-d64", "-Djava.ext.dirs", "-Djava.endorsed.dirs"])
+            && !starts_with_any(option, &HEAP_OPTIONS)
+            && !starts_with_any(option, &NOT_TRIED)
     });
     let mut command = Command::new(java);
     command
         .args(tried)
         .args(["-Xmx256m", "-XX:-UsePerfData", "-version"]);
+    // Kafka's user may control the runtime and the options, so the JVM must not get root's ids or variables.
     command
         .env_clear()
         .current_dir("/")
@@ -147,10 +164,14 @@ pub(super) fn try_options<'a>(
         "{} does not start with the broker's options: {}. Set the variable that has the option in the broker's unit, \
          without it. Then run `systemctl daemon-reload` and `kraft-bridge plan --refresh PLAN`",
         java.display(),
-        String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
-            .lines()
-            .filter(|it| !it.starts_with("Error: "))
-            .join(" ")
+        failure_reason(output)
     );
     Ok(())
+}
+
+/// Returns the output of a JVM that did not start, on one line and without the launcher's generic errors.
+fn failure_reason(output: Output) -> String {
+    let bytes = [output.stdout, output.stderr].concat();
+    let text = String::from_utf8_lossy(&bytes);
+    text.lines().filter(|line| !line.starts_with("Error: ")).join(" ")
 }

@@ -116,8 +116,12 @@ impl Edit {
         let is_complete = self
             .undo
             .lines()
-            .all(|line| line.is_empty() || text.lines().any(|it| it == line));
-        (!is_complete).then(|| Original::File(Content([&current.0, self.undo.as_bytes()].concat())))
+            .all(|line| line.is_empty() || text.lines().any(|present| present == line));
+        if is_complete {
+            return None;
+        }
+        let restored = [&current.0, self.undo.as_bytes()].concat();
+        Some(Original::File(Content(restored)))
     }
 }
 
@@ -128,16 +132,17 @@ impl Ledger {
 
     /// Reads the ledger, and excludes the tasks of the host's other nodes until it is dropped.
     pub(super) fn lock() -> anyhow::Result<Ledger> {
-        let _lock = Some(lock()?);
+        let lock = lock()?;
+        let ledger = Ledger::read()?;
         Ok(Ledger {
-            _lock,
-            ..Ledger::read()?
+            _lock: Some(lock),
+            ..ledger
         })
     }
 
     pub(super) fn at(path: &Path) -> anyhow::Result<Ledger> {
         let content = if_exists(fs::read(path)).map_err(FileError::at(path, "read"))?;
-        let ledger = content.map_or(Ok(Ledger::default()), |it| serde_json::from_slice(&it));
+        let ledger = content.map_or(Ok(Ledger::default()), |json| serde_json::from_slice(&json));
         let ledger = ledger.with_context(|| {
             format!(
                 "{} is invalid; use the kraft-bridge build that wrote it",
@@ -157,7 +162,7 @@ impl Ledger {
     pub(super) fn controllers(&self) -> Vec<KnownController> {
         self.units
             .values()
-            .filter_map(|it| it.controller.clone())
+            .filter_map(|entry| entry.controller.clone())
             .collect()
     }
 
@@ -165,19 +170,20 @@ impl Ledger {
     pub(super) fn holds(&self) -> impl Iterator<Item = &PathBuf> {
         self.units
             .values()
-            .flat_map(|it| &it.created)
-            .filter(|it| it.ends_with(HOLD_DROP_IN))
+            .flat_map(|entry| &entry.created)
+            .filter(|path| path.ends_with(HOLD_DROP_IN))
     }
 
     /// Returns the variables that the operator has added to a node's environment file, or has changed there.
     pub(super) fn edited_variables(&self, unit: &str, file: &Path) -> Result<Variables, FileError> {
-        let Some(entry) = self.units.get(unit).filter(|it| it.created.contains(file)) else {
+        let Some(entry) = self.units.get(unit).filter(|entry| entry.created.contains(file)) else {
             return Ok(Variables::new());
         };
-        let current = parse_environment_file(&String::from_utf8_lossy(&read(file)?.unwrap_or_default().0));
+        let content = read(file)?.unwrap_or_default();
+        let current = parse_environment_file(&String::from_utf8_lossy(&content.0));
         Ok(current
             .into_iter()
-            .filter(|it| !entry.variables.contains(it))
+            .filter(|assignment| !entry.variables.contains(assignment))
             .collect())
     }
 
@@ -199,37 +205,38 @@ impl Ledger {
     pub(super) fn is_edited(&self, unit: &str, path: &Path) -> bool {
         self.units
             .get(unit)
-            .is_some_and(|it| it.edited.contains_key(path))
+            .is_some_and(|entry| entry.edited.contains_key(path))
     }
 
     /// Returns true unless a migration of another cluster has written the unit's files.
     pub(super) fn is_available(&self, unit: &str, cluster_id: &str) -> bool {
         self.units
             .get(unit)
-            .and_then(|it| it.cluster_id.as_ref())
-            .is_none_or(|it| it == cluster_id)
+            .and_then(|entry| entry.cluster_id.as_ref())
+            .is_none_or(|owner| owner == cluster_id)
     }
 
     /// Returns the files that were written for a unit.
     pub(super) fn files(&self, unit: &str) -> BTreeSet<PathBuf> {
         let entry = self.units.get(unit).into_iter();
         entry
-            .flat_map(|it| it.created.iter().chain(it.edited.keys()))
+            .flat_map(|entry| entry.created.iter().chain(entry.edited.keys()))
             .cloned()
             .collect()
     }
 
     /// Fails if writing a node's files would overwrite those of the operator or of another node.
     pub(super) fn require_unclaimed(&self, definition: &Definition, files: &[File]) -> anyhow::Result<()> {
-        let (unit, own) = (&definition.unit, self.files(&definition.unit));
+        let unit = &definition.unit;
+        let own = self.files(unit);
         ensure!(
             self.is_available(unit, &definition.cluster_id),
             "{unit} belongs to another cluster; choose another host with --controller"
         );
-        for file in files
+        let added = files
             .iter()
-            .filter(|it| !matches!(it.kind, Kind::Edit(..)) && !own.contains(&it.path))
-        {
+            .filter(|file| !matches!(file.kind, Kind::Edit(..)) && !own.contains(&file.path));
+        for file in added {
             ensure!(
                 file.path.symlink_metadata().is_err(),
                 "{} already exists; move it away",
@@ -244,22 +251,24 @@ impl Ledger {
         self.require_unclaimed(definition, files)?;
         let entry = self.units.entry(definition.unit.clone()).or_default();
         entry.cluster_id = Some(definition.cluster_id.clone());
-        entry.controller = definition.controller().map(|it| KnownController {
+        entry.controller = definition.controller().map(|controller| KnownController {
             id: (definition.cluster_id.clone(), definition.id),
             unit: definition.unit.clone(),
-            port_offset: it.port_offset,
+            port_offset: controller.port_offset,
         });
         entry.broker = definition
             .controller()
             .is_none()
             .then(|| definition.broker.clone());
-        files
-            .iter()
-            .try_for_each(|file| self.write(&definition.unit, file, &definition.broker.account))
+        for file in files {
+            self.write(&definition.unit, file, &definition.broker.account)?;
+        }
+        Ok(())
     }
 
     pub(super) fn write(&mut self, unit: &str, file: &File, account: &Account) -> anyhow::Result<()> {
-        let (entry, path) = (self.units.entry(unit.to_owned()).or_default(), &file.path);
+        let path = &file.path;
+        let entry = self.units.entry(unit.to_owned()).or_default();
         let access = match file.kind {
             Kind::Public => Access::own(0o644),
             Kind::Secret => Access::own(0o600),
@@ -267,19 +276,21 @@ impl Ledger {
             Kind::Edit(access, _) => access,
         };
         if let Kind::Edit(_, undo) = &file.kind {
-            let original = match (fs::read_link(path), read(path)?) {
-                (_, Some(content)) if content.0 == file.content => return Ok(()),
-                (Ok(target), _) => Original::Link(target),
-                (_, content) => content.map_or(Original::Absent, Original::File),
+            let link = fs::read_link(path);
+            let current = read(path)?;
+            if current.as_ref().is_some_and(|content| content.0 == file.content) {
+                return Ok(());
+            }
+            let original = match link {
+                Ok(target) => Original::Link(target),
+                Err(_) => current.map_or(Original::Absent, Original::File),
             };
-            entry.edited.insert(
-                path.clone(),
-                Edit {
-                    original,
-                    written: Content(file.content.clone()),
-                    undo: undo.clone(),
-                },
-            );
+            let edit = Edit {
+                original,
+                written: Content(file.content.clone()),
+                undo: undo.clone(),
+            };
+            entry.edited.insert(path.clone(), edit);
         } else {
             entry.created.insert(path.clone());
         }
@@ -297,7 +308,7 @@ impl Ledger {
         self.directories.insert(path.to_owned());
         self.save()?;
         handle::create_dir(path, 0o700)
-            .and_then(|it| access.apply(&it))
+            .and_then(|directory| access.apply(&directory))
             .map_err(FileError::at(path, "create"))?;
         Ok(sync_parent(path)?)
     }
@@ -307,9 +318,12 @@ impl Ledger {
         let Some(entry) = self.units.get_mut(unit) else {
             return Ok(());
         };
-        let original = match entry.edited.remove(path) {
-            Some(edit) => read(path)?.and_then(|current| edit.reverse(current)),
-            None => entry.created.remove(path).then_some(Original::Absent),
+        let original = if let Some(edit) = entry.edited.remove(path) {
+            read(path)?.and_then(|current| edit.reverse(current))
+        } else if entry.created.remove(path) {
+            Some(Original::Absent)
+        } else {
+            None
         };
         match original {
             None => {}
@@ -322,7 +336,10 @@ impl Ledger {
                 rename(&temporary, path)?;
             }
         }
-        for directory in path.ancestors().filter(|it| self.directories.contains(*it)) {
+        let created = path
+            .ancestors()
+            .filter(|ancestor| self.directories.contains(*ancestor));
+        for directory in created {
             remove_if_empty(directory)?;
         }
         self.save()
@@ -333,7 +350,7 @@ impl Ledger {
         let entries = self
             .units
             .iter()
-            .filter(|(name, _)| unit.is_none_or(|it| it == *name));
+            .filter(|(name, _)| unit.is_none_or(|unit| unit == *name));
         let files = entries
             .flat_map(|(_, entry)| &entry.created)
             .filter(|path| path.starts_with(UNITS));
@@ -345,35 +362,35 @@ impl Ledger {
     /// Removes the created directories that are empty, and the ledger itself once no change is left.
     pub(super) fn prune(mut self) -> anyhow::Result<()> {
         self.units
-            .retain(|_, it| !it.created.is_empty() || !it.edited.is_empty());
+            .retain(|_, entry| !entry.created.is_empty() || !entry.edited.is_empty());
         if !self.units.is_empty() || !self.software.is_empty() {
             return self.save();
         }
-        self.directories
-            .iter()
-            .rev()
-            .try_for_each(|path| remove_if_empty(path))?;
+        // In reverse order, each directory precedes its parent.
+        for directory in self.directories.iter().rev() {
+            remove_if_empty(directory)?;
+        }
         remove(&self.path)?;
         Ok(remove_if_empty(parent(&self.path))?)
     }
 
     pub(super) fn save(&self) -> anyhow::Result<()> {
-        fs::create_dir_all(parent(&self.path)).map_err(FileError::at(parent(&self.path), "create"))?;
-        Ok(replace_with_mode(
-            &self.path,
-            &serde_json::to_vec_pretty(self)?,
-            0o600,
-        )?)
+        let directory = parent(&self.path);
+        fs::create_dir_all(directory).map_err(FileError::at(directory, "create"))?;
+        let json = serde_json::to_vec_pretty(self)?;
+        Ok(replace_with_mode(&self.path, &json, 0o600)?)
     }
 }
 
 /// Excludes the tasks of the host's other nodes. A lock file would be a change of its own.
 fn lock() -> Result<fs::File, FileError> {
     // Other users cannot open root's home, so they cannot hold the lock.
-    let directory = fs::File::open("/root").or_else(|_| fs::File::open("/etc"));
-    directory
-        .and_then(|file| file.lock().map(|()| file))
-        .map_err(FileError::at("/root".as_ref(), "lock"))
+    let path = Path::new("/root");
+    let directory = fs::File::open(path)
+        .or_else(|_| fs::File::open("/etc"))
+        .map_err(FileError::at(path, "lock"))?;
+    directory.lock().map_err(FileError::at(path, "lock"))?;
+    Ok(directory)
 }
 
 fn read(path: &Path) -> Result<Option<Content>, FileError> {
@@ -382,7 +399,10 @@ fn read(path: &Path) -> Result<Option<Content>, FileError> {
 
 fn remove(path: &Path) -> Result<(), FileError> {
     let removed = if_exists(handle::remove_file(path)).map_err(FileError::at(path, "remove"))?;
-    removed.map_or(Ok(()), |()| sync_parent(path))
+    if removed.is_some() {
+        sync_parent(path)?;
+    }
+    Ok(())
 }
 
 fn remove_if_empty(directory: &Path) -> Result<(), FileError> {

@@ -185,13 +185,16 @@ impl Definition {
 
     /// Returns the path of a controller's copy of a file. A broker must not choose where root writes.
     pub(super) fn copy_of(&self, path: &Path) -> PathBuf {
-        let names = path.components().filter(|it| matches!(it, Component::Normal(_)));
+        let names = path
+            .components()
+            .filter(|part| matches!(part, Component::Normal(_)));
         self.path(".d").join(PathBuf::from_iter(names))
     }
 
     /// Returns true unless the node is a controller on a host without its broker.
     pub(super) fn is_beside_broker(&self) -> bool {
-        self.controller().is_none_or(|it| it.copies.is_none())
+        self.controller()
+            .is_none_or(|controller| controller.copies.is_none())
     }
 
     /// Returns the working directory, to which the options and the settings can refer.
@@ -205,7 +208,9 @@ impl Definition {
 
     /// Returns the paths of all copies.
     pub(super) fn copies(&self) -> impl Iterator<Item = PathBuf> {
-        let originals = self.controller().and_then(|it| it.copies.as_ref());
+        let originals = self
+            .controller()
+            .and_then(|controller| controller.copies.as_ref());
         originals.into_iter().flatten().map(|path| self.copy_of(path))
     }
 

@@ -45,7 +45,8 @@ impl Process {
 
     /// Returns the umask in octal; `None` before Linux 4.7.
     pub(super) fn umask(&self) -> Option<String> {
-        field(&read_text(self.pid, "status").ok()?, "Umask:").map(str::to_owned)
+        let status = read_text(self.pid, "status").ok()?;
+        field(&status, "Umask:").map(str::to_owned)
     }
 
     /// Returns the file that receives stdout, and whether it was opened for appending.
@@ -56,7 +57,7 @@ impl Process {
         Some((path, flags & OFlags::APPEND.bits() != 0))
     }
 
-    /// Reads a regular file with the permissions of the process.
+    /// Reads a regular file with the permissions of the process, which must not obtain other files through root.
     pub(super) fn read(&self, path: &Path) -> anyhow::Result<Vec<u8>> {
         read_as(self.pid, path, FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))
     }
@@ -83,7 +84,8 @@ impl Process {
 
     /// Returns the TCP ports on which the process listens.
     pub(super) fn ports(&self) -> io::Result<BTreeSet<u16>> {
-        let (sockets, targets) = (listening_sockets(), self.descriptors()?.flat_map(fs::read_link));
+        let sockets = listening_sockets();
+        let targets = self.descriptors()?.flat_map(fs::read_link);
         let ports = targets.filter_map(|target| sockets.get(target.to_str()?).copied());
         Ok(ports.collect())
     }
@@ -132,19 +134,22 @@ mod tests {
 
     #[test]
     fn lock_and_port_belong_only_to_their_holder() {
-        let [locked, unlocked] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let locked = tempfile::tempdir().unwrap();
+        let unlocked = tempfile::tempdir().unwrap();
         let _lock = DirLock::try_acquire(locked.path()).unwrap();
         let _open = fs::File::create(unlocked.path().join(".lock")).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let mut child = std::process::Command::new("sleep").arg("600").spawn().unwrap();
-        let (own, other) = (process(std::process::id()), process(child.id()));
+        let own = process(std::process::id());
+        let other = process(child.id());
 
         let locks = [(&own, &locked), (&own, &unlocked), (&other, &locked)];
         let locks = locks.map(|(process, directory)| process.locks(directory.path()).unwrap());
         let ports = [&own, &other].map(|process| process.ports().unwrap().contains(&port));
 
-        child.kill().and_then(|()| child.wait()).unwrap();
+        child.kill().unwrap();
+        child.wait().unwrap();
         assert_eq!((locks, ports), ([true, false, false], [true, false]));
     }
 }

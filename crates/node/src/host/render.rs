@@ -28,12 +28,9 @@ pub(super) fn variables(definition: &Definition, java: &Path, is_newer_java: boo
     if is_newer_java {
         environment::modernize(&mut variables);
     }
-    if java != Path::new("/usr/bin/java") || variables.contains_key("JAVA_HOME") {
-        variables.extend(
-            java.ancestors()
-                .nth(2)
-                .map(|home| ("JAVA_HOME".to_owned(), home.display().to_string())),
-        );
+    let needs_java_home = java != Path::new("/usr/bin/java") || variables.contains_key("JAVA_HOME");
+    if needs_java_home && let Some(home) = java.ancestors().nth(2) {
+        variables.insert("JAVA_HOME".to_owned(), home.display().to_string());
     }
     if let Software::Bridge(_) = definition.software {
         variables.insert("RUST_LOG".to_owned(), "info".to_owned());
@@ -43,7 +40,8 @@ pub(super) fn variables(definition: &Definition, java: &Path, is_newer_java: boo
 
 /// Returns the arguments that run a node.
 pub(super) fn command(definition: &Definition, java: &Path) -> Vec<String> {
-    let (broker, text) = (&definition.broker, |path: &Path| path.display().to_string());
+    let broker = &definition.broker;
+    let text = |path: &Path| path.display().to_string();
     let config = text(&definition.path(".properties"));
     match (&definition.software, &broker.start_script) {
         (Software::Release(archive), _) => vec![text(&archive.home().join(START_SCRIPT)), config],
@@ -58,10 +56,10 @@ pub(super) fn command(definition: &Definition, java: &Path) -> Vec<String> {
                 "serve".to_owned(),
                 format!("--config={config}"),
             ];
-            command.extend(
-                jaas.iter()
-                    .map(|_| format!("--zookeeper-jaas={}", text(&definition.path("-jaas.conf")))),
-            );
+            if jaas.is_some() {
+                let path = text(&definition.path("-jaas.conf"));
+                command.push(format!("--zookeeper-jaas={path}"));
+            }
             command
         }
     }
@@ -76,7 +74,8 @@ pub(super) fn files(
     variables: &Variables,
     has_root_commands: bool,
 ) -> anyhow::Result<Vec<File>> {
-    let (path, mut variables) = (definition.environment_file(), variables.clone());
+    let path = definition.environment_file();
+    let mut variables = variables.clone();
     let unit = match definition.controller() {
         Some(_) => controller_unit(definition, command, &path)?,
         None => {
@@ -84,7 +83,7 @@ pub(super) fn files(
             let own = &definition.broker.unit.variables;
             variables.retain(|name, value| {
                 own.get(name)
-                    .is_none_or(|it| it.split_whitespace().ne(value.split_whitespace()))
+                    .is_none_or(|own_value| own_value.split_whitespace().ne(value.split_whitespace()))
             });
             command_drop_in(definition, command, has_root_commands)?
         }
@@ -139,11 +138,15 @@ fn with_shell(broker: &Broker, command: &[String], variables: Option<&Path>) -> 
     if variables.is_none() && broker.output.is_none() {
         return command.to_vec();
     }
-    let mut script = variables.map_or(String::new(), |it| format!("set -a; . {}; ", quoted(it)));
-    script += &format!("exec {}", command.iter().map(|it| shell_quoted(it)).join(" "));
+    let mut script = String::new();
+    if let Some(file) = variables {
+        script += &format!("set -a; . {}; ", quoted(file));
+    }
+    script += &format!("exec {}", command.iter().map(|word| shell_quoted(word)).join(" "));
     // With `StandardOutput=`, root would open a path that Kafka's user controls.
     if let Some((file, appends)) = &broker.output {
-        script += &format!(" {}{} 2>&1", if *appends { ">>" } else { ">" }, quoted(file));
+        let redirection = if *appends { ">>" } else { ">" };
+        script += &format!(" {redirection}{} 2>&1", quoted(file));
     }
     vec!["/bin/sh".to_owned(), "-c".to_owned(), script]
 }
@@ -153,7 +156,8 @@ fn command_drop_in(
     command: &[String],
     has_root_commands: bool,
 ) -> anyhow::Result<File> {
-    let (broker, variables) = (&definition.broker, definition.environment_file());
+    let broker = &definition.broker;
+    let variables = definition.environment_file();
     let mut text = match &definition.role {
         Role::Broker { controllers, .. } if !controllers.is_empty() => format!(
             "[Unit]\n# A broker needs the quorum for a controlled shutdown.\nAfter={}\n\n",
@@ -166,11 +170,8 @@ fn command_drop_in(
         text += &format!("EnvironmentFile={}\n", variables.display());
     }
     text += "ExecStart=\n";
-    text += &exec_start(&with_shell(
-        broker,
-        command,
-        has_root_commands.then_some(&variables),
-    ))?;
+    let command = with_shell(broker, command, has_root_commands.then_some(&variables));
+    text += &exec_start(&command)?;
     for (key, value) in &broker.unit.directives {
         text += &directive(key, value)?;
     }
@@ -204,16 +205,12 @@ fn controller_unit(definition: &Definition, command: &[String], variables: &Path
 
 /// Returns a file that systemd and a shell read alike.
 fn environment_file(unit: &str, variables: &Variables) -> String {
-    let lines = variables.iter().map(|(name, value)| {
-        format!(
-            "{name}={}\n",
-            double_quoted(value).replace('$', "\\$").replace('`', "\\`")
-        )
-    });
-    format!(
-        "# These values take precedence over those in {unit}.\n{}",
-        String::from_iter(lines)
-    )
+    let mut text = format!("# These values take precedence over those in {unit}.\n");
+    for (name, value) in variables {
+        let escaped = double_quoted(value).replace('$', "\\$").replace('`', "\\`");
+        text += &format!("{name}={escaped}\n");
+    }
+    text
 }
 
 fn exec_start(command: &[String]) -> anyhow::Result<String> {

@@ -1,4 +1,4 @@
-//! The part of a broker's process that a controller on another host gets without the operator's consent.
+//! The part of a broker's process that a controller on another host gets without an operator override.
 
 use itertools::Itertools;
 
@@ -7,7 +7,7 @@ use super::model::Broker;
 use crate::kafka::Settings;
 use crate::kafka::allowed::{is_plain_option, is_reserved_variable};
 use crate::kafka::references::{ValueSource, references};
-use crate::kafka::variables::{Variables, joined_options};
+use crate::kafka::variables::joined_options;
 
 /// The variables that only select a locale or a time zone.
 const LOCALE_VARIABLES: [&str; 3] = ["LANG", "LC_ALL", "TZ"];
@@ -32,13 +32,13 @@ impl Broker {
         });
         let (required, mut names): (Vec<_>, Vec<_>) = referenced.partition(|name| is_reserved_variable(name));
         names.extend(LOCALE_VARIABLES);
-        let mut variables = Variables::from_iter(
-            all.clone()
-                .into_iter()
-                .filter(|(name, _)| names.contains(&name.as_str())),
-        );
+        let mut variables = all.clone();
+        variables.retain(|name, _| names.contains(&name.as_str()));
 
-        let mut omitted = Vec::from_iter(all.contains_key("JMX_PORT").then(|| "JMX_PORT".to_owned()));
+        let mut omitted = Vec::new();
+        if all.contains_key("JMX_PORT") {
+            omitted.push("JMX_PORT".to_owned());
+        }
         for (name, value) in environment::option_variables(&all) {
             let (plain, other): (Vec<_>, Vec<_>) = joined_options(value.split_whitespace())
                 .into_iter()
@@ -48,10 +48,8 @@ impl Broker {
             }
             let lost = other.iter().filter(|option| is_for_controller(option));
             // A value can be a secret.
-            omitted.extend(
-                lost.filter_map(|option| option.split('=').next())
-                    .map(str::to_owned),
-            );
+            let lost_names = lost.filter_map(|option| option.split('=').next());
+            omitted.extend(lost_names.map(str::to_owned));
         }
         let broker = Broker {
             account: self.account.clone(),

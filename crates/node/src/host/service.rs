@@ -73,34 +73,20 @@ impl Resolved {
         let is_other_java = definition.controller().is_some() || java != java::own(&definition.broker);
         let generated = render::variables(definition, &java, is_other_java);
         let mut variables = generated.clone();
-        variables.extend(ledger.edited_variables(&definition.unit, &definition.environment_file())?);
-        let (command, mut files) = (render::command(definition, &java), Vec::new());
-        if let Role::Broker {
-            uses_zookeeper: false,
-            ..
-        }
-        | Role::AdoptedController {
-            uses_zookeeper: false,
-        } = definition.role
-        {
-            let (edited, zookeeper) = dependencies::remove(&definition.unit, ledger)?;
-            files.extend((!zookeeper.is_empty()).then(|| render::wants(&definition.unit, &zookeeper)));
-            files.extend(edited);
-        }
+        let edited = ledger.edited_variables(&definition.unit, &definition.environment_file())?;
+        variables.extend(edited);
+        let command = render::command(definition, &java);
+        let mut files = files_without_zookeeper(definition, ledger)?;
         let has_own_command =
             has_same_overrides && unit::values(&shown, &["ExecStart"]) == definition.broker.unit.commands;
-        if java != definition.broker.launcher
+        let needs_own_files = java != definition.broker.launcher
             || variables != generated
             || !has_own_command
-            || !is_original(definition)?
-        {
+            || !is_original(definition)?;
+        if needs_own_files {
             let has_root_commands = definition.controller().is_none() && unit::has_root_commands(&shown);
-            files.extend(render::files(
-                definition,
-                &command,
-                &variables,
-                has_root_commands,
-            )?);
+            let own_files = render::files(definition, &command, &variables, has_root_commands)?;
+            files.extend(own_files);
         }
         Ok(Resolved {
             java,
@@ -112,6 +98,26 @@ impl Resolved {
     }
 }
 
+/// Returns the files that remove a kept unit's dependencies on ZooKeeper, once its node no longer uses ZooKeeper.
+fn files_without_zookeeper(definition: &Definition, ledger: &Ledger) -> anyhow::Result<Vec<File>> {
+    let mut files = Vec::new();
+    if let Role::Broker {
+        uses_zookeeper: false,
+        ..
+    }
+    | Role::AdoptedController {
+        uses_zookeeper: false,
+    } = definition.role
+    {
+        let (edited, zookeeper) = dependencies::remove(&definition.unit, ledger)?;
+        if !zookeeper.is_empty() {
+            files.push(render::wants(&definition.unit, &zookeeper));
+        }
+        files.extend(edited);
+    }
+    Ok(files)
+}
+
 /// Returns true if the broker's own unit and file have the release and the settings of the definition.
 fn is_original(definition: &Definition) -> anyhow::Result<bool> {
     let broker = &definition.broker;
@@ -121,7 +127,7 @@ fn is_original(definition: &Definition) -> anyhow::Result<bool> {
     // Configuration management may have changed or removed the file since.
     let current = own_config(broker)
         .ok()
-        .and_then(|it| properties::decode(&it).ok());
+        .and_then(|content| properties::decode(&content).ok());
     Ok(current == Some(properties::decode(&definition.config.0)?))
 }
 
@@ -148,18 +154,21 @@ impl Stop {
 
 impl Start {
     pub(super) fn run(self) -> anyhow::Result<()> {
-        let (definition, mut ledger) = (&self.0.confirmed()?, Ledger::lock()?);
-        let (unit, Resolved { files, generated, .. }) =
-            (definition.unit.as_str(), Resolved::new(definition, &ledger)?);
+        let definition = &self.0.confirmed()?;
+        let unit = definition.unit.as_str();
+        let mut ledger = Ledger::lock()?;
+        let Resolved { files, generated, .. } = Resolved::new(definition, &ledger)?;
         ledger.add_variables(unit, generated);
         ledger.write_all(definition, &files)?;
         let hold = drop_in(unit, HOLD_DROP_IN);
-        let mut kept = BTreeSet::from_iter(files.into_iter().map(|it| it.path).chain(definition.copies()));
+        let mut kept = BTreeSet::from_iter(files.into_iter().map(|file| file.path));
+        kept.extend(definition.copies());
         kept.extend([hold.clone(), drop_in(unit, ZOOKEEPER_DROP_IN)]);
-        // The hold is the last, so that a reboot cannot start the node with only some of its files.
-        for path in ledger.files(unit).difference(&kept).chain([&hold]) {
+        for path in ledger.files(unit).difference(&kept) {
             ledger.restore(unit, path)?;
         }
+        // The hold is the last, so that a reboot cannot start the node with only some of its files.
+        ledger.restore(unit, &hold)?;
         if !matches!(definition.role, Role::Broker { .. }) {
             systemctl(&["enable", "--no-reload", "--", unit])?;
         }
@@ -174,53 +183,46 @@ impl Start {
 
 impl Finish {
     pub(super) fn run(self) -> anyhow::Result<BTreeSet<PathBuf>> {
-        let (unit, mut ledger) = (self.node.unit.as_str(), Ledger::lock()?);
+        let unit = self.node.unit.as_str();
+        let mut ledger = Ledger::lock()?;
         if !ledger.is_available(unit, &self.node.cluster_id) {
             return Ok(BTreeSet::new());
         }
         ledger.restore(unit, &drop_in(unit, ZOOKEEPER_DROP_IN))?;
         if self.uses_zookeeper && !self.node.is_broker {
             if self.node.has_unit(&ledger) {
-                ensure!(
-                    Properties::of(unit)?.get("MainPID") == "0",
-                    "{unit} is still running; stop it"
-                );
+                let shown = Properties::of(unit)?;
+                ensure!(shown.get("MainPID") == "0", "{unit} is still running; stop it");
                 systemctl(&["disable", "--no-reload", "--", unit])?;
             }
-            ledger
-                .files(unit)
-                .iter()
-                .try_for_each(|path| ledger.restore(unit, path))?;
+            for path in ledger.files(unit) {
+                ledger.restore(unit, &path)?;
+            }
         }
         systemctl(&["daemon-reload"])?;
         self.remove_unused_software(&mut ledger)?;
         let mut paths = ledger.files(unit);
-        paths.extend(
-            ledger
-                .software
-                .keys()
-                .filter(|home| ledger.refers_to(Some(unit), home))
-                .cloned(),
-        );
-        ledger.prune().map(|()| paths)
+        for home in ledger.software.keys() {
+            if ledger.refers_to(Some(unit), home) {
+                paths.insert(home.clone());
+            }
+        }
+        ledger.prune()?;
+        Ok(paths)
     }
 
     /// A migration keeps the bridge release, which a revert may need.
     fn remove_unused_software(&self, ledger: &mut Ledger) -> anyhow::Result<()> {
         let arguments = Vec::from_iter(Process::list()?.into_iter().map(|process| process.cmdline));
-        let links = Vec::from_iter(
-            fs::read_dir("/opt")
-                .into_iter()
-                .flatten()
-                .flatten()
-                .map(|it| it.path())
-                .filter(|it| it.is_symlink()),
-        );
+        let entries = fs::read_dir("/opt").into_iter().flatten().flatten();
+        let links = Vec::from_iter(entries.map(|entry| entry.path()).filter(|path| path.is_symlink()));
         for (home, files) in ledger.software.clone() {
             // The operator may have begun to use a release for something else.
             let is_used = ledger.refers_to(None, &home)
                 || count_files(&home) > files
-                || arguments.iter().any(|it| it.contains(&*home.to_string_lossy()))
+                || arguments
+                    .iter()
+                    .any(|cmdline| cmdline.contains(&*home.to_string_lossy()))
                 || links
                     .iter()
                     .any(|link| link.canonicalize().ok() == home.canonicalize().ok());
@@ -234,14 +236,14 @@ impl Finish {
 }
 
 fn count_files(path: &Path) -> usize {
-    let entries = fs::read_dir(path).into_iter().flatten().flatten();
-    entries
-        .map(|it| {
-            if it.file_type().is_ok_and(|it| it.is_dir()) {
-                count_files(&it.path())
-            } else {
-                1
-            }
-        })
-        .sum()
+    let mut count = 0;
+    for entry in fs::read_dir(path).into_iter().flatten().flatten() {
+        let is_directory = entry.file_type().is_ok_and(|kind| kind.is_dir());
+        count += if is_directory {
+            count_files(&entry.path())
+        } else {
+            1
+        };
+    }
+    count
 }

@@ -105,7 +105,8 @@ impl Survey {
             rustix::process::geteuid().is_root(),
             "the task does not run as root; set ansible_become to true"
         );
-        let (processes, ledger) = (Process::list()?, Ledger::read()?);
+        let processes = Process::list()?;
+        let ledger = Ledger::read()?;
         let held = ledger.holds().map(|path| {
             format!(
                 "a migration has stopped a node; continue with its plan. If that is lost, plan with \
@@ -121,16 +122,17 @@ impl Survey {
             ports: listening_ports(),
             ..Surveyed::default()
         };
-        let generated = Vec::from_iter(host.controllers.iter().map(|it| Some(&it.unit)));
-        for process in processes
+        let generated = Vec::from_iter(host.controllers.iter().map(|controller| Some(&controller.unit)));
+        let candidates = processes
             .iter()
-            .filter(|it| !generated.contains(&it.unit.as_ref()))
-        {
+            .filter(|process| !generated.contains(&process.unit.as_ref()));
+        for process in candidates {
             match process.survey(&processes, &ledger) {
-                Ok(node) => host.nodes.extend(node),
+                Ok(Some(node)) => host.nodes.push(node),
+                Ok(None) => {}
                 Err(error) => {
-                    host.skipped
-                        .push(format!("process {}: {}", process.pid, error_message(&error)))
+                    let reason = format!("process {}: {}", process.pid, error_message(&error));
+                    host.skipped.push(reason);
                 }
             }
         }
@@ -146,9 +148,12 @@ impl Locate {
 
 impl ReadConfig {
     pub(super) fn run(self) -> anyhow::Result<Option<Content>> {
-        (!drop_in(&self.0.unit.name, DROP_IN).exists())
-            .then(|| own_config(&self.0).map(Content))
-            .transpose()
+        let broker = &self.0;
+        if drop_in(&broker.unit.name, DROP_IN).exists() {
+            return Ok(None);
+        }
+        let config = own_config(broker)?;
+        Ok(Some(Content(config)))
     }
 }
 
@@ -206,12 +211,8 @@ impl Process {
         needs_lock: bool,
     ) -> anyhow::Result<Option<MetaProperties>> {
         let metadata = file.non_empty("metadata.log.dir").map(PathBuf::from);
-        let configured = Vec::from_iter(
-            metadata
-                .into_iter()
-                .chain(log_dirs(file)?)
-                .map(|path| base.join(path)),
-        );
+        let paths = metadata.into_iter().chain(log_dirs(file)?);
+        let configured = Vec::from_iter(paths.map(|path| base.join(path)));
         let mut directories = Vec::new();
         for directory in &configured {
             if !needs_lock || self.locks(directory)? {
@@ -223,13 +224,12 @@ impl Process {
             "it has not locked its log directory {}; if it is a broker, wait until it has started",
             configured.iter().map(|path| path.display()).join(" or ")
         );
-        let mut contents = directories
-            .into_iter()
-            .flat_map(|path| self.read(&path.join("meta.properties")));
-        Ok(contents
-            .next()
-            .map(|content| MetaProperties::decode(&content))
-            .transpose()?)
+        for directory in directories {
+            if let Ok(content) = self.read(&directory.join("meta.properties")) {
+                return Ok(Some(MetaProperties::decode(&content)?));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the unit that runs only this broker. A process that was started by hand is in that of cron or sshd.
@@ -242,17 +242,19 @@ impl Process {
         let shown = systemctl::Properties::of(unit)?;
         let names_kafka = [unit, shown.get("ExecStart")]
             .iter()
-            .any(|it| it.to_lowercase().contains("kafka"));
-        let [own_root, root] = [&format!("/proc/{}/root", self.pid), "/"]
-            .map(|it| fs::metadata(it).map(|it| (it.dev(), it.ino())));
+            .any(|text| text.to_lowercase().contains("kafka"));
+        let file_id = |path: &str| fs::metadata(path).map(|file| (file.dev(), file.ino()));
+        let own_root = file_id(&format!("/proc/{}/root", self.pid));
+        let root = file_id("/");
         ensure!(
             own_root? == root?,
             "it runs in a container; use --compose or --statefulset"
         );
+        let is_main = shown.get("MainPID") == self.pid.to_string();
+        let is_transient = shown.get("Transient") == "yes";
+        let is_alone = all.iter().filter(|other| other.unit == self.unit).count() == 1;
         ensure!(
-            (names_kafka || shown.get("MainPID") == self.pid.to_string())
-                && shown.get("Transient") != "yes"
-                && all.iter().filter(|other| other.unit == self.unit).count() == 1,
+            (names_kafka || is_main) && !is_transient && is_alone,
             "it is part of {unit}, which is temporary or also runs other programs; {fix}"
         );
         Ok((unit, shown))
@@ -273,25 +275,22 @@ impl Process {
             overrides,
             variables,
         } = process;
-        let (options, user) = (options.unwrap_or_default(), user_of(self.pid)?);
-        let (directory, runtime) = (self.link("cwd")?, self.link("exe")?);
-        let parts = user.act().map(|_user| ClassPath::read(&class_path, &directory))?;
-        let mut classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
-        let jaas = option(&options.join(" "), environment::JAAS)
-            .and_then(|path| self.read(path.as_ref()).ok())
-            .unwrap_or_default();
-        classes.extend(
-            String::from_utf8_lossy(&jaas)
-                .split_whitespace()
-                .filter(|it| it.contains('.'))
-                .map(str::to_owned),
-        );
+        let options = options.unwrap_or_default();
+        let user = user_of(self.pid)?;
+        let directory = self.link("cwd")?;
+        let runtime = self.link("exe")?;
+        let parts = {
+            // The process has chosen its class path, so root must not list directories on its behalf.
+            let _as_kafka = user.act()?;
+            ClassPath::read(&class_path, &directory)
+        };
+        let classes = self.named_classes(settings, &options);
         let is_named = |jar: &PathBuf| self.read(jar).is_ok_and(|content| has_class(&content, &classes));
         let (named, added_jars): (Vec<_>, _) = parts.added.into_iter().partition(is_named);
         let search_path = std::env::split_paths(variables.get("PATH").map_or("", String::as_str));
         let launcher = search_path
             .map(|entry| directory.join(entry).join(&program))
-            .find(|it| it.is_file());
+            .find(|path| path.is_file());
         let broker = Broker {
             account: Account::of(user.uid, user.gid)?,
             config: directory.join(config),
@@ -317,6 +316,18 @@ impl Process {
             unit: super::unit::describe(unit, shown, &broker, self.umask()),
             ..broker
         })
+    }
+
+    /// Returns the classes that the settings require, and the words of the JAAS file that can be class names.
+    fn named_classes(&self, settings: &Settings, options: &[String]) -> Vec<String> {
+        let mut classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
+        let jaas = option(&options.join(" "), environment::JAAS)
+            .and_then(|path| self.read(path.as_ref()).ok())
+            .unwrap_or_default();
+        let jaas = String::from_utf8_lossy(&jaas);
+        let dotted = jaas.split_whitespace().filter(|word| word.contains('.'));
+        classes.extend(dotted.map(str::to_owned));
+        classes
     }
 
     /// Adds the files that the broker's options and settings name, and its plugins.
@@ -350,11 +361,11 @@ impl Process {
 
 /// Reads the file that a broker ran with before the migration, with its permissions and its overrides.
 pub(super) fn own_config(broker: &Broker) -> anyhow::Result<Vec<u8>> {
-    let _user = broker.account.require()?.act()?;
-    let content =
-        open_handle(CWD, &broker.config, OFlags::empty()).and_then(|it| read_regular(&it, FILE_BYTES_MAX));
-    Ok(with_overrides(
-        content.map_err(FileError::at(&broker.config, "read"))?,
-        &broker.overrides,
-    ))
+    let user = broker.account.require()?;
+    // Kafka's user may have replaced the file with a link to one that only root can read.
+    let _as_kafka = user.act()?;
+    let content = open_handle(CWD, &broker.config, OFlags::empty())
+        .and_then(|handle| read_regular(&handle, FILE_BYTES_MAX))
+        .map_err(FileError::at(&broker.config, "read"))?;
+    Ok(with_overrides(content, &broker.overrides))
 }

@@ -34,7 +34,8 @@ pub(super) fn output(program: &str, arguments: &[&str]) -> anyhow::Result<String
 }
 
 pub(super) fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
-    output("systemctl", arguments).map(drop)
+    output("systemctl", arguments)?;
+    Ok(())
 }
 
 impl Properties {
@@ -68,25 +69,26 @@ impl Properties {
         // Old releases of systemd quote no value, and have the name in the singular.
         let words = shlex::split(self.get("Environment")).unwrap_or_default();
         let groups = words.chunk_by(|_, next| next.starts_with('-') || !next.contains('='));
-        let files = self
-            .all("EnvironmentFiles")
-            .chain(self.all("EnvironmentFile"))
-            .filter_map(|it| Some(it.rsplit_once(" (")?.0));
-        let mut variables = assignments(groups.map(|it| it.join(" ")));
-        let texts = files
-            .filter(|path| !path.starts_with(VARIABLES_PREFIX))
-            .flat_map(fs::read_to_string);
-        variables.extend(texts.flat_map(|text| parse_environment_file(&text)));
+        let mut variables = assignments(groups.map(|group| group.join(" ")));
+
+        let entries = self.all("EnvironmentFiles").chain(self.all("EnvironmentFile"));
+        // An entry has the form `PATH (ignore_errors=no)`.
+        let files = entries.filter_map(|entry| Some(entry.rsplit_once(" (")?.0));
+        for path in files.filter(|path| !path.starts_with(VARIABLES_PREFIX)) {
+            if let Ok(text) = fs::read_to_string(path) {
+                variables.extend(parse_environment_file(&text));
+            }
+        }
         variables
     }
 }
 
 pub(super) fn parse_environment_file(text: &str) -> Variables {
-    assignments(
-        text.replace("\\\n", "")
-            .lines()
-            .filter_map(|line| Some(shlex::split(line)?.join(" "))),
-    )
+    let joined = text.replace("\\\n", "");
+    let unquoted = joined
+        .lines()
+        .filter_map(|line| Some(shlex::split(line)?.join(" ")));
+    assignments(unquoted)
 }
 
 /// Parses texts of the form `NAME=VALUE`, and skips any others.

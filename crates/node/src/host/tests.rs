@@ -118,7 +118,7 @@ fn only_what_the_old_scripts_supplied_is_written() {
         "ExecStart=/opt/kafka_2.13-4.4.0/bin/kafka-server-start.sh /etc/kafka/node-1.properties",
         "ExecStop=",
     ] {
-        assert!(drop_in.lines().any(|it| it == line), "{line}");
+        assert!(drop_in.lines().any(|actual| actual == line), "{line}");
     }
 }
 
@@ -400,7 +400,7 @@ fn ledger_overwrites_no_file_of_the_operator_or_of_another_cluster() {
 fn root_commands_of_a_unit_do_not_get_the_variables() {
     let expected = variables(&[("PASSWORD", r#"a $b `c` "d" \e"#)]);
     let files = render::files(&broker(&[], &[], ""), &["start".to_owned()], &expected, true).unwrap();
-    let [file, drop_in] = [1, 2].map(|it| String::from_utf8(files[it].content.clone()).unwrap());
+    let [file, drop_in] = [1, 2].map(|index| String::from_utf8(files[index].content.clone()).unwrap());
 
     assert!(!drop_in.contains("EnvironmentFile"), "{drop_in}");
     assert!(

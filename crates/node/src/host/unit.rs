@@ -7,7 +7,6 @@ use itertools::Itertools;
 use kraft_bridge_files::atomic_file::list_names;
 
 use super::dependencies::waits_for_zookeeper;
-
 use super::model::{Broker, DROP_IN, UNITS, Unit, drop_in};
 use super::systemctl::Properties;
 
@@ -23,36 +22,14 @@ const KEPT_COMMANDS: [&str; 5] = [
 ];
 
 pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: Option<String>) -> Unit {
-    let umask = umask.unwrap_or(shown.get("UMask").to_owned());
     let has_drop_in = drop_in(name, DROP_IN).exists();
-    let has_user = shown.get("User") == broker.account.user;
-    let has_limit = shown
-        .get("LimitNOFILE")
-        .parse()
-        .ok()
-        .is_none_or(|limit: u64| limit >= broker.file_limit);
-    let directory = Path::new("/").join(shown.get("WorkingDirectory")).canonicalize();
-    let directives = [
-        (has_user, "User", broker.account.user.clone()),
-        (has_user, "Group", broker.account.group.clone()),
-        (umask == shown.get("UMask"), "UMask", umask),
-        (has_limit, "LimitNOFILE", broker.file_limit.to_string()),
-        (
-            directory.is_ok_and(|it| it == broker.directory),
-            "WorkingDirectory",
-            broker.directory.display().to_string(),
-        ),
-    ];
-    // An earlier drop-in may be the source of a value, and will be replaced.
-    let lacking = directives
-        .into_iter()
-        .filter(|(is_set, ..)| has_drop_in || !is_set);
+    let directives = lacking_directives(shown, broker, umask, has_drop_in);
     let mut unit = Unit {
         name: name.to_owned(),
         has_drop_in,
         variables: shown.variables(),
         commands: values(shown, &["ExecStart"]),
-        directives: lacking.map(|(_, key, value)| (key.to_owned(), value)).collect(),
+        directives,
         doubts: Vec::new(),
     };
     let others = values(shown, &KEPT_COMMANDS);
@@ -61,18 +38,56 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
         unit.directives
             .push(("PermissionsStartOnly".to_owned(), "yes".to_owned()));
     }
-    if !STANDARD_COMMANDS
+    let is_standard = STANDARD_COMMANDS
         .iter()
-        .any(|it| shown.get("ExecStart").contains(it))
-    {
+        .any(|part| shown.get("ExecStart").contains(part));
+    if !is_standard {
         unit.doubts.push(
             "its own start script will no longer run, and only that script's variables, user, directory, umask and \
              file limit are kept"
                 .to_owned(),
         );
     }
-    unit.doubts.extend(remaining_dependency(name, &others));
+    if has_remaining_dependency(name, &others) {
+        unit.doubts
+            .push("one of its commands or links names ZooKeeper, and will remain".to_owned());
+    }
     unit
+}
+
+/// Returns the directives for those properties of a broker's process that its unit does not set.
+fn lacking_directives(
+    shown: &Properties,
+    broker: &Broker,
+    umask: Option<String>,
+    has_drop_in: bool,
+) -> Vec<(String, String)> {
+    let umask = umask.unwrap_or(shown.get("UMask").to_owned());
+    let has_umask = umask == shown.get("UMask");
+    let has_user = shown.get("User") == broker.account.user;
+    let has_limit = shown
+        .get("LimitNOFILE")
+        .parse()
+        .ok()
+        .is_none_or(|limit: u64| limit >= broker.file_limit);
+    let directory = Path::new("/").join(shown.get("WorkingDirectory")).canonicalize();
+    let has_directory = directory.is_ok_and(|directory| directory == broker.directory);
+    let directives = [
+        (has_user, "User", broker.account.user.clone()),
+        (has_user, "Group", broker.account.group.clone()),
+        (has_umask, "UMask", umask),
+        (has_limit, "LimitNOFILE", broker.file_limit.to_string()),
+        (
+            has_directory,
+            "WorkingDirectory",
+            broker.directory.display().to_string(),
+        ),
+    ];
+    // An earlier drop-in may be the source of a value, and will be replaced.
+    let lacking = directives
+        .into_iter()
+        .filter(|(is_set, ..)| has_drop_in || !is_set);
+    lacking.map(|(_, key, value)| (key.to_owned(), value)).collect()
 }
 
 /// Returns the values of some directives in the operator's files.
@@ -90,23 +105,31 @@ pub(super) fn values(shown: &Properties, keys: &[&str]) -> Vec<String> {
 pub(super) fn has_root_commands(shown: &Properties) -> bool {
     let runs_all_as_root =
         ["", "root", "0"].contains(&shown.get("User")) || shown.get("PermissionsStartOnly") == "yes";
+    // With the prefix `+` or `!`, systemd does not apply `User=` to a command.
+    let is_privileged = |command: &str| {
+        command
+            .trim_start_matches(['-', '@', ':'])
+            .starts_with(['+', '!'])
+    };
     values(shown, &KEPT_COMMANDS)
         .iter()
-        .any(|it| runs_all_as_root || it.trim_start_matches(['-', '@', ':']).starts_with(['+', '!']))
+        .any(|command| runs_all_as_root || is_privileged(command))
 }
 
-fn remaining_dependency(name: &str, commands: &[String]) -> Option<String> {
+/// Returns true if a unit names ZooKeeper in a link or a command that the migration does not remove.
+fn has_remaining_dependency(name: &str, commands: &[String]) -> bool {
     let links = ["requires", "wants"]
         .into_iter()
         .flat_map(|kind| list_names(format!("{UNITS}/{name}.{kind}").as_ref()));
-    let mut texts = links
+    let kept = commands.iter().filter(|command| !waits_for_zookeeper(command));
+    links
         .flatten()
-        .chain(commands.iter().filter(|it| !waits_for_zookeeper(it)).cloned());
-    texts
-        .any(|it| {
-            it.to_lowercase()
-                .split(|it: char| !it.is_alphanumeric())
-                .any(|word| ["zookeeper", "zk", "2182", "2281"].contains(&word))
-        })
-        .then(|| "one of its commands or links names ZooKeeper, and will remain".to_owned())
+        .chain(kept.cloned())
+        .any(|text| names_zookeeper(&text))
+}
+
+fn names_zookeeper(text: &str) -> bool {
+    text.to_lowercase()
+        .split(|character: char| !character.is_alphanumeric())
+        .any(|word| ["zookeeper", "zk", "2182", "2281"].contains(&word))
 }
