@@ -9,7 +9,7 @@ use kraft_bridge_diagnostics::{count_blockers, downgrade_blockers};
 use kraft_bridge_guard::activity::{Sampler, Tracker};
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::Stage;
-use kraft_bridge_plan::sequencer::{Extent, Goal, Input, Progress};
+use kraft_bridge_plan::sequencer::{Extent, Goal, Next, Progress};
 use parking_lot::Mutex;
 
 use super::{Driver, data, files, interrupt};
@@ -115,7 +115,7 @@ impl Driver<'_> {
     }
 
     /// Judges the clients. A migration pauses if one has stopped, and a rollback only reports it.
-    pub(super) fn check_activity(&mut self, extent: Extent) -> anyhow::Result<Input> {
+    pub(super) fn check_activity(&mut self, extent: Extent) -> anyhow::Result<Next> {
         let (tracker, is_rollback) = (self.track(false)?, self.goal == Goal::RollBack);
         self.expose_clients()?;
         if is_rollback {
@@ -126,7 +126,7 @@ impl Driver<'_> {
         let is_complete = self.await_clients(&tracker, extent);
         self.save_activity()?;
         if !is_complete && !is_rollback {
-            return Ok(Input::Paused);
+            return Ok(Next::Pause);
         }
         let mut findings = tracker.lock().stops(&self.plan.manifest.accepted);
         self.has_stopped_clients = count_blockers(&findings) > 0;
@@ -139,7 +139,7 @@ impl Driver<'_> {
         }
         self.console.findings.replace("activity", findings);
         Ok(match self.conclude(Ok(()))? {
-            Input::Executed(Err(_)) => Input::Paused,
+            Next::Retry(_) => Next::Pause,
             passed => passed,
         })
     }

@@ -92,7 +92,12 @@ fn drive(
             .collect(),
         steps: sequencer.planned(),
         findings: driver.console.findings.take_all().concat(),
-        problem: problem.or(driver.console.findings.take_problem()),
+        problem: problem.or(driver
+            .console
+            .findings
+            .take_failure()
+            .as_ref()
+            .map(ToString::to_string)),
         revert: driver.revert.and_then(|revert| revert.changes(plan)),
         warnings: driver.console.warnings,
     })

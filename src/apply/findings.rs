@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_plan::sequencer::Remedy;
+use kraft_bridge_plan::sequencer::{Failure, Remedy};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_protocol::text::short_list;
 
 use super::files;
 
@@ -25,7 +25,7 @@ pub(super) struct Findings {
     added: BTreeSet<Reported>,
     /// The [`identity`] of the findings that this run has printed.
     printed: BTreeSet<Reported>,
-    /// The blockers since the last [`Findings::take_problem`].
+    /// The blockers since the last [`Findings::take_failure`].
     blockers: BTreeSet<Finding>,
     /// The blockers of the current step.
     step_blockers: BTreeSet<Reported>,
@@ -108,11 +108,10 @@ impl Findings {
         all.any(|(finding, node)| finding.code == code && node.is_none())
     }
 
-    /// Returns the message for the blockers that were added since the last call; `None` if there are none.
-    pub(super) fn take_problem(&mut self) -> Option<String> {
+    /// Returns the failure for the blockers that were added since the last call; `None` if there are none.
+    pub(super) fn take_failure(&mut self) -> Option<Failure> {
         let count = std::mem::take(&mut self.blockers).len();
-        let blockers = counted(count, "blocker", "blockers");
-        (count > 0).then(|| format!("the checks found {blockers}; see the errors above"))
+        (count > 0).then_some(Failure::Blockers(count))
     }
 
     /// Returns the findings of this run that have not been printed.
@@ -255,8 +254,8 @@ mod tests {
     fn blocker_fails_only_the_action_that_found_it() {
         let mut findings = Findings::default();
         findings.add(None, [Code::RevertCompression.at("a", "zstd")]);
-        assert!(findings.take_problem().unwrap().contains("1 blocker"));
-        assert_eq!(findings.take_problem(), None);
+        assert_eq!(findings.take_failure(), Some(Failure::Blockers(1)));
+        assert_eq!(findings.take_failure(), None);
     }
 
     #[test]

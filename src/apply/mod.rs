@@ -47,8 +47,8 @@ use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
 use kraft_bridge_observe::journal::{Journal, open_for_append};
 use kraft_bridge_plan::sequencer::{
-    self, Action, Check, Effect, Ending, Extent, Goal, Input, Launch, Operation, Pace, Position, Progress,
-    Remedy, RevertOperation, RevertTask, Sequencer, Task,
+    self, Action, Check, Effect, Ending, Extent, Failure, Goal, Harm, Input, Launch, Next, Operation, Pace,
+    Position, Progress, Remedy, RevertOperation, RevertTask, Sequencer, Task,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
@@ -118,7 +118,7 @@ struct Driver<'a> {
 
 /// A failure that the sequencer may retry, and the state that then replaces the attempt's findings.
 struct FailedAttempt {
-    problem: String,
+    failure: Failure,
     /// The cause, if it is an error of the command and not of a step.
     error: Option<anyhow::Error>,
     before: (Findings, Vec<(Code, String)>),
@@ -328,21 +328,19 @@ impl<'a> Driver<'a> {
     }
 
     /// Runs a check or an action.
-    fn attempt(&mut self, run: impl FnOnce(&mut Self) -> anyhow::Result<Input>) -> Input {
+    fn attempt(&mut self, run: impl FnOnce(&mut Self) -> anyhow::Result<Next>) -> Input {
         self.discard_failure();
         let before = (self.console.findings.clone(), self.reported_clients.clone());
-        let (input, error) = match run(self) {
-            Ok(input) => (input, None),
-            Err(error) => (Input::Blocked(plain_text(&error)), Some(error)),
+        let (next, error) = match run(self) {
+            Ok(next) => (next, None),
+            Err(error) => (Next::Fail(failure(&error)), Some(error)),
         };
-        if let Input::Executed(Err(problem)) | Input::Blocked(problem) = input.clone() {
-            self.failed = Some(FailedAttempt {
-                problem,
-                error,
-                before,
-            });
-        }
-        input
+        self.failed = next.failure().cloned().map(|failure| FailedAttempt {
+            failure,
+            error,
+            before,
+        });
+        Input::Executed(next)
     }
 
     /// Drops the findings of a failed attempt, because the run continues.
@@ -386,35 +384,35 @@ impl<'a> Driver<'a> {
     }
 
     /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.
-    fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Input> {
+    fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Next> {
         self.console.findings.save()?;
         // A dry run continues after blockers, to report all of them.
         let blockers = if self.is_dry_run {
             None
         } else {
-            self.console.findings.take_problem()
+            self.console.findings.take_failure()
         };
         if let Err(error) = &result
             && error.is::<verification::Diverged>()
             && blockers.is_none()
         {
-            return Ok(Input::Diverged(plain_text(error)));
+            return Ok(Next::Resync(failure(error)));
         }
-        let problem = result.err().map(|error| plain_text(&error)).or(blockers);
-        Ok(Input::Executed(problem.map_or(Ok(()), Err)))
+        let failure = result.err().as_ref().map(failure).or(blockers);
+        Ok(failure.map_or(Next::Continue, Next::Retry))
     }
 
-    /// Like [`Driver::conclude`], but has the sequencer stop the `harmful` brokers, which have started with `cause`.
-    fn conclude_start(&mut self, harmful: Vec<NodeId>, cause: &'static str) -> anyhow::Result<Input> {
+    /// Like [`Driver::conclude`], but has the sequencer stop the `harmful` brokers, which would do `harm`.
+    fn conclude_start(&mut self, harmful: Vec<NodeId>, harm: Harm) -> anyhow::Result<Next> {
         let result = self.conclude(Ok(()));
         if harmful.is_empty() || self.is_dry_run {
             result
         } else {
-            Ok(Input::Harmful(harmful, cause))
+            Ok(Next::Halt(harmful, harm))
         }
     }
 
-    fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Input> {
+    fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Next> {
         let result = match check {
             Check::Programs(programs) => self.check_programs(&programs),
             Check::Settings(restarts) if goal == Goal::Migrate => self
@@ -460,7 +458,7 @@ impl<'a> Driver<'a> {
         self.conclude(result)
     }
 
-    fn execute(&mut self, action: Action) -> anyhow::Result<Input> {
+    fn execute(&mut self, action: Action) -> anyhow::Result<Next> {
         if !action.is_check() {
             open_for_append(&self.plan.started())?;
         }
@@ -477,9 +475,7 @@ impl<'a> Driver<'a> {
             Action::Cluster(operation) => self.operate(operation),
         };
         Ok(match self.conclude(result)? {
-            Input::Executed(Err(problem)) if !self.console.findings.remedies.is_empty() => {
-                Input::Blocked(problem)
-            }
+            Next::Retry(failure) if !self.console.findings.remedies.is_empty() => Next::Fail(failure),
             other => other,
         })
     }
@@ -555,7 +551,7 @@ impl<'a> Driver<'a> {
             self.console.findings.begin_step(*number, title);
         }
         if let (Progress::Waiting(reason), Some(failed), false) = (&progress, &self.failed, self.is_dry_run)
-            && *reason == failed.problem
+            && *reason == failed.failure.to_string()
         {
             let blockers = self.console.findings.step_blockers();
             self.console.print_findings(blockers);
@@ -570,6 +566,10 @@ impl<'a> Driver<'a> {
             self.console.print(&Event::Progress(progress));
         }
     }
+}
+
+fn failure(error: &anyhow::Error) -> Failure {
+    Failure::Other(plain_text(error))
 }
 
 /// Returns an error's message without the colors of the reports that it quotes.

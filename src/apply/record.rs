@@ -11,7 +11,7 @@ use kraft_bridge_plan::sequencer::{Ending, Goal, Launch, Timeline, position};
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::Timestamp;
 
-use super::{Findings, files, plain_text};
+use super::{Findings, failure, files};
 use crate::report::migration::{DataResult, Evidence, MigrationReport, NodeSettings, Run, RunEnd};
 use crate::report::{ReportDocument, write_json, write_page};
 
@@ -113,7 +113,7 @@ impl Recorder {
     pub(super) fn abort(self, plan: &Plan, error: &anyhow::Error, findings: &Findings) {
         let ending = Ending::Failed {
             step: findings.step().to_owned(),
-            problem: plain_text(error),
+            problem: failure(error),
             can_roll_back: false,
             remedies: Vec::new(),
         };

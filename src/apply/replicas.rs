@@ -15,7 +15,7 @@ use kraft_bridge_files::atomic_file::{FileError, rename};
 use kraft_bridge_guard::data::{BrokerRecord, Expected, Listing, Restart};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::document::Document;
-use kraft_bridge_plan::sequencer::{Goal, Input};
+use kraft_bridge_plan::sequencer::{Goal, Harm, Next};
 use kraft_bridge_protocol::NodeId;
 
 use super::data::{self, gap};
@@ -23,7 +23,6 @@ use super::{Driver, files, plain_text};
 
 const PENDING: &str = "pending";
 const PASSED: &str = "passed";
-const LOST_START: &str = "without its oldest records";
 
 impl Driver<'_> {
     /// Records the replicas of running brokers.
@@ -68,7 +67,7 @@ impl Driver<'_> {
     }
 
     /// Reports the losses that would spread. It needs no node task, which can take many seconds.
-    pub(super) fn check_log_starts(&mut self, brokers: &[NodeId]) -> anyhow::Result<Input> {
+    pub(super) fn check_log_starts(&mut self, brokers: &[NodeId]) -> anyhow::Result<Next> {
         let restart = Restart {
             brokers,
             listing: &Listing::default(),
@@ -77,13 +76,13 @@ impl Driver<'_> {
         // `check_replicas` repeats the requests, and reports their failure.
         let changes = data::checker(self.plan)?.compare_replicas(&restart, false);
         let harmful = self.note_spreading(changes.map(|it| it.spreading).unwrap_or_default());
-        self.conclude_start(harmful, LOST_START)
+        self.conclude_start(harmful, Harm::LostRecords)
     }
 
     /// Reports all differences in the replicas of brokers that have caught up.
-    pub(super) fn check_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Input> {
+    pub(super) fn check_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Next> {
         match self.compare_replicas(goal, brokers) {
-            Ok(harmful) => self.conclude_start(harmful, LOST_START),
+            Ok(harmful) => self.conclude_start(harmful, Harm::LostRecords),
             Err(error) => self.conclude(Err(error)),
         }
     }

@@ -16,7 +16,7 @@ use kraft_bridge_node::task::revert::exports;
 use kraft_bridge_node::task::{ReadCoordinators, ReadProducers};
 use kraft_bridge_plan::Program;
 use kraft_bridge_plan::restart::RestartPoint;
-use kraft_bridge_plan::sequencer::{Input, Position, Progress, RevertTask, Scope, Task};
+use kraft_bridge_plan::sequencer::{Next, Position, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, operations, plain_text};
@@ -46,10 +46,10 @@ impl Topology {
 
 impl Driver<'_> {
     /// Runs the check at `point`, notes its findings, and returns its result with the order of the starts.
-    pub(super) fn check_transactions(&mut self, point: RestartPoint) -> anyhow::Result<Input> {
+    pub(super) fn check_transactions(&mut self, point: RestartPoint) -> anyhow::Result<Next> {
         let order = self.note_transactions(point)?;
         let batches = match (self.conclude(Ok(()))?, order) {
-            (Input::Executed(Ok(())), Some(batches)) => batches,
+            (Next::Continue, Some(batches)) => batches,
             (result, _) => return Ok(result),
         };
         if batches.len() > 1 {
@@ -61,7 +61,7 @@ impl Driver<'_> {
                 "the brokers must start in this order: {order}"
             )));
         }
-        Ok(Input::Reordered(batches))
+        Ok(Next::Reorder(batches))
     }
 
     /// Notes the findings at `point`, and returns the batches in which the brokers must start.

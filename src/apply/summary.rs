@@ -383,7 +383,7 @@ impl fmt::Display for Summary<'_> {
                 can_roll_back,
                 remedies,
             } => {
-                write!(f, "\n{}", indented(problem))?;
+                write!(f, "\n{}", indented(&problem.to_string()))?;
                 let failed = Diagnostic::error(format!("stopped at this step: {step}")).lines(
                     "next",
                     remedies

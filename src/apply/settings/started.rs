@@ -6,7 +6,7 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::check::RunningNode;
-use kraft_bridge_plan::sequencer::{Goal, Input, Launch, Scope};
+use kraft_bridge_plan::sequencer::{Goal, Harm, Launch, Next, Scope};
 use kraft_bridge_plan::{Program, Replaced, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 
@@ -25,7 +25,7 @@ impl Driver<'_> {
         &mut self,
         goal: Goal,
         launches: &[Launch],
-    ) -> anyhow::Result<Input> {
+    ) -> anyhow::Result<Next> {
         self.report_changes(goal, |driver| {
             let described = describe_nodes(driver.plan, &driver.nodes(launches.iter().map(|it| it.node))?);
             let mut changes = Changes::new();
@@ -49,7 +49,7 @@ impl Driver<'_> {
         &mut self,
         goal: Goal,
         launches: &[Launch],
-    ) -> anyhow::Result<Input> {
+    ) -> anyhow::Result<Next> {
         self.report_changes(goal, |driver| {
             let mut changes = Changes::new();
             for now in driver.read_running(launches)? {
@@ -70,7 +70,7 @@ impl Driver<'_> {
         &mut self,
         goal: Goal,
         find: impl Fn(&Self) -> anyhow::Result<Changes>,
-    ) -> anyhow::Result<Input> {
+    ) -> anyhow::Result<Next> {
         let classify = |mut changes: Changes| {
             for (_, finding) in &mut changes {
                 if goal == Goal::RollBack && finding.code != Code::RetentionShortened {
@@ -97,7 +97,7 @@ impl Driver<'_> {
         self.console
             .findings
             .add(None, changes.into_iter().map(|(_, it)| it));
-        self.conclude_start(harmful, "with a shorter retention")
+        self.conclude_start(harmful, Harm::ShorterRetention)
     }
 
     /// Compares a node's record with its file, and that file and the dynamic configs with the settings in effect.

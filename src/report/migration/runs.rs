@@ -117,9 +117,10 @@ impl RunEnd {
             Ending::Reverted { .. } => (Outcome::Reverted, None),
             Ending::RevertUndone => (Outcome::RevertUndone, None),
             Ending::Checked | Ending::Paused => (Outcome::Paused, None),
-            Ending::Failed { step, problem, .. } => {
-                (Outcome::Failed, Some(Milestone::failure_text(step, problem)))
-            }
+            Ending::Failed { step, problem, .. } => (
+                Outcome::Failed,
+                Some(Milestone::failure_text(step, &problem.to_string())),
+            ),
         };
         if !matches!(outcome, Outcome::Paused | Outcome::Failed) {
             blockers.clear();

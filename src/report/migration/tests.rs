@@ -1,7 +1,7 @@
 //! The report shows only what the current attempt has established.
 
 use kraft_bridge_diagnostics::Severity;
-use kraft_bridge_plan::sequencer::{Ending, MilestoneKind};
+use kraft_bridge_plan::sequencer::{Ending, Failure, MilestoneKind};
 
 use super::sample::{MIGRATED, PAUSED, ROLLED_BACK, evidence, notice};
 use super::*;
@@ -113,7 +113,7 @@ fn page_of_a_failure_is_escaped_and_omits_hook_output() {
     let mut evidence = evidence(PAUSED);
     let ending = Ending::Failed {
         step: HOSTILE.to_owned(),
-        problem: "`hook` failed\n  PASSWORD=hunter2".to_owned(),
+        problem: Failure::Other("`hook` failed\n  PASSWORD=hunter2".to_owned()),
         can_roll_back: true,
         remedies: Vec::new(),
     };

@@ -6,7 +6,9 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, CaughtUp, Check, Entry, Followers, Observation, ProcessReports, Remedy, Scope};
+use super::{
+    Action, CaughtUp, Check, Entry, Failure, Followers, Next, Observation, ProcessReports, Remedy, Scope,
+};
 
 /// The direction of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,17 +46,7 @@ pub enum Input {
     /// The result of [`Effect::CompareFollowers`].
     Compared(Result<CaughtUp, String>),
     /// The result of [`Effect::Execute`] or [`Effect::Check`].
-    Executed(Result<(), String>),
-    /// The result of an [`Effect::Execute`] that failed, and that no further attempt can change.
-    Blocked(String),
-    /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
-    Reordered(Vec<Vec<NodeId>>),
-    /// The result of a check that has found these brokers about to delete data. The text completes "broker 1 started".
-    Harmful(Vec<NodeId>, &'static str),
-    /// The result of a check that has found differences between ZooKeeper and the log of Apache Kafka's controllers.
-    Diverged(String),
-    /// The result of a check that the operator has interrupted, or whose findings require a decision.
-    Paused,
+    Executed(Next),
     /// The result of [`Effect::Confirm`].
     Answered(bool),
     /// The end of [`Effect::Sleep`].
@@ -151,7 +143,7 @@ pub enum Ending {
         /// The title of the step.
         step: String,
         /// The cause.
-        problem: String,
+        problem: Failure,
         /// False if the cluster is known to be past the point of no return.
         can_roll_back: bool,
         /// The commands that may have to precede the next run.

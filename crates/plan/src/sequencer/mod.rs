@@ -32,6 +32,7 @@ mod journal;
 mod later_gates;
 mod machine;
 mod mismatch;
+mod next;
 mod observation;
 mod outage;
 mod pace;
@@ -62,6 +63,7 @@ pub use comparisons::Restart;
 pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
+pub use next::{Failure, Halt, Harm, Next};
 pub use observation::{
     ApacheProcess, ControllerState, MigrationState, NodeState, NodeStates, Observation, ProcessReport,
     ProcessReports, Scope, StartReport,

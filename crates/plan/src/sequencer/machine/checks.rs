@@ -10,7 +10,7 @@ use crate::sequencer::check::CheckKind;
 use crate::sequencer::gates::Gate;
 use crate::sequencer::schedule::{Moment, Point, Validity, next_check};
 use crate::sequencer::situation::Decision;
-use crate::sequencer::{Effect, Observation};
+use crate::sequencer::{Effect, Ending, Next, Observation, Scope};
 
 impl Sequencer {
     /// Breaks if a check has begun at a moment that does not depend on a decision.
@@ -54,6 +54,22 @@ impl Sequencer {
         }
         self.warn(warnings);
         Ok(ControlFlow::Continue(()))
+    }
+
+    /// Continues after a check.
+    pub(super) fn handle_check(&mut self, next: Next) {
+        match next {
+            // Only the steps that precede an outage's starts can change their order.
+            Next::Continue | Next::Reorder(_) => {
+                self.run.reverses_start = false;
+                self.note_progress();
+                self.observe(Scope::Nodes);
+            }
+            Next::Retry(failure) | Next::Fail(failure) => self.fail(failure),
+            Next::Resync(failure) => self.handle_divergence(failure),
+            Next::Pause => self.effects.push(Effect::Exit(Ending::Paused)),
+            Next::Halt(brokers, harm) => self.halt(brokers, harm),
+        }
     }
 
     /// Returns true if the retention of a broker was checked since its start.

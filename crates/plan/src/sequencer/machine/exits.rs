@@ -13,7 +13,7 @@ use crate::sequencer::gates::{named, select};
 use crate::sequencer::history::Process;
 use crate::sequencer::journal::Event;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{NodeState, Observation, StartReport};
+use crate::sequencer::{Failure, NodeState, Observation, StartReport};
 
 /// The time that a service manager has to create any process, after the executor has returned.
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(25);
@@ -121,7 +121,7 @@ impl Sequencer {
         if !nodes.is_empty() {
             self.record(Event::Exited { nodes });
         }
-        self.fail(exits.values().join("\n"));
+        self.fail(Failure::Other(exits.values().join("\n")));
         ControlFlow::Break(())
     }
 }

@@ -30,8 +30,8 @@ use super::schedule::{Moment, Passed, RunFacts, Validity};
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::{Group, Step, titles};
 use super::{
-    Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, ProcessReports, Progress,
-    Rejection, Remedy, Scope, Task,
+    Action, Effect, Ending, Entry, Failure, Goal, Halt, Input, Next, Observation, Operation, Options,
+    ProcessReports, Progress, Rejection, Remedy, Scope, Task,
 };
 use crate::{Manifest, Method};
 
@@ -51,8 +51,8 @@ enum Pending {
     /// The comparison of these leaders, which may be stalled, with their followers.
     Compare(Vec<NodeId>),
     Execute(Action),
-    /// The stop that ends a run, with its reason and its brokers.
-    Halt(String, Vec<NodeId>),
+    /// The stop that ends a run.
+    Halt(Box<Halt>),
     Check,
     Confirm,
     Sleep(Scope),
@@ -223,37 +223,16 @@ impl Sequencer {
             }
             (Pending::Compare(leaders), Input::Compared(result)) => self.handle_comparison(leaders, &result),
             (Pending::FindProcesses, Input::Found(Ok(reports))) => self.handle_lookup(reports),
-            (Pending::FindProcesses, Input::Found(Err(problem))) => self.fail(problem),
-            (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
-            (Pending::Execute(action), Input::Reordered(batches)) => {
-                self.record(Event::Reordered { batches });
-                self.handle_success(action);
-            }
-            (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem, true),
-            (Pending::Execute(_), Input::Blocked(problem)) => self.handle_failure(problem, false),
-            (Pending::Check, Input::Executed(Ok(()))) => {
-                self.run.reverses_start = false;
-                self.note_progress();
-                self.observe(Scope::Nodes);
-            }
-            (Pending::Check, Input::Executed(Err(problem)) | Input::Blocked(problem)) => self.fail(problem),
-            (Pending::Check | Pending::Execute(_), Input::Diverged(problem)) => {
-                self.handle_divergence(problem)
-            }
-            (Pending::Check, Input::Harmful(brokers, cause)) => self.halt(&brokers, cause),
-            (Pending::Halt(reason, ids), Input::Executed(result)) => self.handle_halt(&reason, &ids, result),
-            (Pending::Halt(reason, ids), Input::Blocked(problem)) => {
-                self.handle_halt(&reason, &ids, Err(problem))
-            }
+            (Pending::FindProcesses, Input::Found(Err(problem))) => self.fail(Failure::Other(problem)),
+            (Pending::Execute(action), Input::Executed(next)) => self.handle_action(action, next),
+            (Pending::Check, Input::Executed(next)) => self.handle_check(next),
+            (Pending::Halt(halt), Input::Executed(next)) => self.handle_halt(halt, &next),
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
-            (Pending::Confirm, Input::Answered(false))
-            | (Pending::Check | Pending::Execute(_), Input::Paused) => {
-                self.effects.push(Effect::Exit(Ending::Paused))
-            }
+            (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
-            (pending, _) => self.fail(format!(
+            (pending, _) => self.fail(Failure::Other(format!(
                 "internal error: the input does not belong to {pending:?}"
-            )),
+            ))),
         }
         self.pending_since = now;
         mem::take(&mut self.effects)
@@ -323,7 +302,7 @@ impl Sequencer {
                 return ControlFlow::Break(());
             }
             Decision::Fail(problem) => {
-                self.fail(problem);
+                self.fail(Failure::Other(problem));
                 return ControlFlow::Break(());
             }
             Decision::Confirm(_) | Decision::Finish => self.finish(Event::Finished { step }),
@@ -449,6 +428,20 @@ impl Sequencer {
         }
     }
 
+    fn handle_action(&mut self, action: Action, next: Next) {
+        match next {
+            Next::Continue => self.handle_success(action),
+            Next::Reorder(batches) => {
+                self.record(Event::Reordered { batches });
+                self.handle_success(action);
+            }
+            Next::Retry(failure) => self.handle_failure(failure, true),
+            Next::Fail(failure) => self.handle_failure(failure, false),
+            // A step can also be a check.
+            Next::Resync(_) | Next::Pause | Next::Halt(..) => self.handle_check(next),
+        }
+    }
+
     fn handle_success(&mut self, action: Action) {
         self.record(Event::Succeeded);
         match action {
@@ -496,14 +489,14 @@ impl Sequencer {
         self.observe(Scope::Nodes);
     }
 
-    fn handle_failure(&mut self, problem: String, may_be_transient: bool) {
+    fn handle_failure(&mut self, failure: Failure, may_be_transient: bool) {
         self.record(Event::Failed {
-            problem: problem.clone(),
+            problem: failure.to_string(),
         });
         if may_be_transient && self.history.step().is_some_and(|step| step.row().is_retried) {
-            self.sleep(Wait::new(problem), RETRY_INTERVAL);
+            self.sleep(Wait::new(failure.to_string()), RETRY_INTERVAL);
         } else {
-            self.fail(problem);
+            self.fail(failure);
         }
     }
 
@@ -562,7 +555,7 @@ impl Sequencer {
         self.effects.push(Effect::Report(progress));
     }
 
-    fn fail(&mut self, problem: String) {
+    fn fail(&mut self, problem: Failure) {
         let step = self
             .history
             .step()

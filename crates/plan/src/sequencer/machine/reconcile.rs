@@ -13,7 +13,7 @@ use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::{Mismatch, stale_capture};
 use crate::sequencer::schedule::{Moment, Validity};
 use crate::sequencer::step::Step;
-use crate::sequencer::{Goal, Observation, Progress, Remedy};
+use crate::sequencer::{Failure, Goal, Observation, Progress, Remedy};
 
 /// The state that keeps a run from repairing the same damage forever.
 #[derive(Debug, Default)]
@@ -140,6 +140,6 @@ impl Sequencer {
             Mismatch::Other(problem, remedy) => (problem, remedy),
         };
         self.remedies.extend(remedy);
-        self.fail(problem);
+        self.fail(Failure::Other(problem));
     }
 }

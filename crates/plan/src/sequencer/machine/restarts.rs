@@ -13,7 +13,7 @@ use super::waits::RETRY_INTERVAL;
 use crate::sequencer::gates::named;
 use crate::sequencer::history::Process;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{Check, Effect, Input, NodeState, NodeStates, Observation, Scope};
+use crate::sequencer::{Check, Effect, Input, Next, NodeState, NodeStates, Observation, Scope};
 
 /// The longest time that a check waits for a node.
 const RETURN_TIMEOUT: Duration = Duration::from_mins(3);
@@ -80,7 +80,7 @@ impl Sequencer {
         };
         match input {
             Input::Observed(_) => return self.continue_check(check),
-            Input::Executed(Err(_)) | Input::Blocked(_) if check.attempts < ATTEMPTS_MAX => {
+            Input::Executed(Next::Retry(_) | Next::Fail(_)) if check.attempts < ATTEMPTS_MAX => {
                 check.failure = Some(input)
             }
             Input::Elapsed => {}

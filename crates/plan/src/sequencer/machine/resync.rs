@@ -11,7 +11,7 @@ use super::Sequencer;
 use crate::sequencer::check::CheckKind;
 use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::Mismatch;
-use crate::sequencer::{Observation, Progress, Remedy, Scope};
+use crate::sequencer::{Failure, Observation, Progress, Remedy, Scope};
 
 const STUCK_TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -71,7 +71,7 @@ impl Sequencer {
     }
 
     /// Handles differences between ZooKeeper and the metadata log.
-    pub(super) fn handle_divergence(&mut self, problem: String) {
+    pub(super) fn handle_divergence(&mut self, failure: Failure) {
         let is_repeated = mem::replace(&mut self.resync.has_diverged, true);
         let Some(leader) = self.resync.leader.filter(|_| !is_repeated && !self.run.is_dry) else {
             self.remedies.push(if self.run.is_dry {
@@ -79,10 +79,10 @@ impl Sequencer {
             } else {
                 Remedy::Rescue
             });
-            return self.fail(problem);
+            return self.fail(failure);
         };
         self.passed.remove(CheckKind::Parity);
-        self.restart_controller(leader, problem);
+        self.restart_controller(leader, failure.to_string());
         self.observe(Scope::Nodes);
     }
 

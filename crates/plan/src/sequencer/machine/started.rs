@@ -4,9 +4,8 @@ use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 
 use super::{Pending, Sequencer};
-use crate::sequencer::gates::named;
 use crate::sequencer::journal::Event;
-use crate::sequencer::{Action, Observation};
+use crate::sequencer::{Action, Failure, Halt, Harm, Next, Observation};
 
 impl Sequencer {
     /// Updates [`Done::live_since`](crate::sequencer::situation::Done::live_since).
@@ -22,7 +21,7 @@ impl Sequencer {
     }
 
     /// Stops `harmful` brokers without a gate, and those that are still booting, which no run would check.
-    pub(super) fn halt(&mut self, harmful: &[NodeId], cause: &str) {
+    pub(super) fn halt(&mut self, harmful: Vec<NodeId>, harm: Harm) {
         let starting = self
             .history
             .starting_brokers(&self.manifest)
@@ -34,24 +33,26 @@ impl Sequencer {
             .sorted()
             .dedup()
             .collect_vec();
-        let harm = format!("{} started {cause}", named("broker", harmful));
-        // The next run would otherwise be the first to report them, after another start of all brokers.
-        let exits = self.exits();
-        self.execute(Action::Stop(brokers.clone()));
-        self.pending = Pending::Halt(exits.into_values().chain([harm]).join("\n"), brokers);
+        let halt = Halt {
+            harmful,
+            harm,
+            stopped: brokers.clone(),
+            // The next run would otherwise be the first to report them, after another start of all brokers.
+            exits: self.exits().into_values().collect(),
+            stop_failure: None,
+        };
+        self.execute(Action::Stop(brokers));
+        self.pending = Pending::Halt(Box::new(halt));
     }
 
-    pub(super) fn handle_halt(&mut self, reason: &str, brokers: &[NodeId], result: Result<(), String>) {
-        let outcome = match &result {
-            Ok(()) => format!(
-                "so this run has ordered the stop of {}; fix the errors above before the next start",
-                named("broker", brokers)
-            ),
-            Err(problem) => {
-                format!("and MAY BE DELETING MESSAGES; stop it now, because this run could not: {problem}")
-            }
-        };
-        self.record(result.map_or_else(|problem| Event::Failed { problem }, |()| Event::Succeeded));
-        self.fail(format!("{reason}, {outcome}"));
+    pub(super) fn handle_halt(&mut self, mut halt: Box<Halt>, result: &Next) {
+        halt.stop_failure = result.failure().cloned();
+        self.record(match &halt.stop_failure {
+            Some(failure) => Event::Failed {
+                problem: failure.to_string(),
+            },
+            None => Event::Succeeded,
+        });
+        self.fail(Failure::Halted(halt));
     }
 }

@@ -3,7 +3,6 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::{Pending, Sequencer};
@@ -11,7 +10,7 @@ use crate::Method;
 use crate::sequencer::gates::Wait;
 use crate::sequencer::schedule::Validity;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{CaughtUp, Effect, Ending, Observation, Progress, Scope};
+use crate::sequencer::{CaughtUp, Effect, Ending, Failure, Observation, Progress, Scope};
 
 /// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
 const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -65,12 +64,10 @@ impl Sequencer {
         }
         let waited = elapsed(self.progress_at, self.now);
         if self.has_timed_out() {
-            let waited = span(self.now.0.saturating_sub(self.progress_at.0));
-            return self.fail(format!(
-                "timed out after {waited}: {}{}",
-                wait.reason,
-                self.absent_processes()
-            ));
+            return self.fail(Failure::Timeout {
+                waited_ms: self.now.0.saturating_sub(self.progress_at.0),
+                reason: wait.reason + &self.absent_processes(),
+            });
         }
         self.report_wait(wait.reason + &self.absent_processes());
         if !wait.lookups.is_empty() && waited >= LOOKUP_DELAY {

@@ -12,8 +12,8 @@ use super::faults::{assert_completes, interrupt_migration, interrupt_rollback};
 use super::runs::{GOALS, migrated, seeds};
 use crate::sequencer::step::Setup;
 use crate::sequencer::{
-    Action, ApacheProcess, Check, Effect, Ending, Goal, Input, Launch, MigrationState, Operation, Rejection,
-    Remedy, Task,
+    Action, ApacheProcess, Check, Effect, Ending, Failure, Goal, Input, Launch, MigrationState, Next,
+    Operation, Rejection, Remedy, Task,
 };
 use crate::{ControllerKind, Method, Program, Stage};
 
@@ -86,7 +86,7 @@ impl Cluster {
             Effect::Check(Check::Parity) | Effect::Execute(Action::Cluster(Operation::VerifyMetadata))
         );
         (compares && self.apache.dropped > 0 && self.apache_leader().is_some())
-            .then(|| Input::Diverged("a quota differs".to_owned()))
+            .then(|| Input::Executed(Next::Resync(Failure::Other("a quota differs".to_owned()))))
     }
 
     pub(super) fn has_kraft_broker(&self) -> bool {

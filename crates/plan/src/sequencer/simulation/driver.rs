@@ -14,8 +14,8 @@ use crate::restart::RestartPoint;
 use crate::sequencer::situation::LATE_EFFECT_PERIOD;
 use crate::sequencer::step::Group;
 use crate::sequencer::{
-    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Pace, Progress,
-    Rejection, RevertTask, Scope, Sequencer, Task, catch_up,
+    Action, Check, Effect, Ending, Entry, Goal, Harm, Input, Next, Observation, Operation, Options, Pace,
+    Progress, Rejection, RevertTask, Scope, Sequencer, Task, catch_up,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -198,7 +198,7 @@ impl Driver {
             {
                 sequencer.close_terminal();
             }
-            self.context.is_halt = matches!(next, Input::Harmful(..));
+            self.context.is_halt = matches!(next, Input::Executed(Next::Halt(..)));
             let mut effects = sequencer.step(Timestamp(self.cluster.now), next);
             let is_last = |effect: &Effect| !matches!(effect, Effect::Record(_) | Effect::Report(_));
             assert_eq!(effects.iter().position(is_last), Some(effects.len() - 1));
@@ -260,11 +260,17 @@ impl Driver {
                 if self.reorders_at == Some(point) =>
             {
                 let brokers = Group::Brokers.ids(&self.cluster.manifest).into_iter();
-                return Some(Input::Reordered(brokers.rev().map(|id| vec![id]).collect()));
+                return Some(Input::Executed(Next::Reorder(
+                    brokers.rev().map(|id| vec![id]).collect(),
+                )));
             }
-            Effect::Execute(action) => return self.execute(action).map(Input::Executed),
+            Effect::Execute(action) => {
+                return self.execute(action).map(|result| Input::Executed(result.into()));
+            }
             Effect::Check(Check::Settings(restarts)) => {
-                return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
+                return Some(Input::Executed(
+                    self.cluster.settings.compare(&restarts, goal).into(),
+                ));
             }
             Effect::Check(Check::Retention(launches))
                 if launches
@@ -272,15 +278,18 @@ impl Driver {
                     .any(|it| Some(it.node) == self.cluster.settings.harmful) =>
             {
                 let brokers = Vec::from_iter(self.cluster.settings.harmful);
-                return Some(Input::Harmful(brokers, "with a shorter retention"));
+                return Some(Input::Executed(Next::Halt(brokers, Harm::ShorterRetention)));
             }
             Effect::Check(Check::LogStarts(brokers) | Check::Replicas(brokers))
                 if brokers.iter().any(|id| Some(*id) == self.damaged) =>
             {
-                return Some(Input::Harmful(Vec::from_iter(self.damaged), "without records"));
+                return Some(Input::Executed(Next::Halt(
+                    Vec::from_iter(self.damaged),
+                    Harm::LostRecords,
+                )));
             }
             Effect::Check(Check::Unstarted) => {
-                return Some(Input::Executed(self.cluster.check_unstarted(goal)));
+                return Some(Input::Executed(self.cluster.check_unstarted(goal).into()));
             }
             Effect::Check(Check::Programs(programs)) => {
                 let is_missing = programs
@@ -288,14 +297,14 @@ impl Driver {
                     .iter()
                     .any(|launch| Some(launch.program) == self.missing_program);
                 let problem = is_missing.then(|| "a program is missing".to_owned());
-                return Some(Input::Executed(problem.map_or(Ok(()), Err)));
+                return Some(Input::Executed(problem.map_or(Ok(()), Err).into()));
             }
             Effect::Check(check @ Check::Activity(_)) if self.failing_check.as_ref() == Some(&check) => {
-                return Some(Input::Paused);
+                return Some(Input::Executed(Next::Pause));
             }
             Effect::Check(check) => {
                 let problem = (self.failing_check.as_ref() == Some(&check)).then(|| format!("{check:?}"));
-                return Some(Input::Executed(problem.map_or(Ok(()), Err)));
+                return Some(Input::Executed(problem.map_or(Ok(()), Err).into()));
             }
             Effect::Confirm(question) => {
                 self.cluster.now += std::mem::take(&mut self.answer_delay_ms);

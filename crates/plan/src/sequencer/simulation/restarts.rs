@@ -147,7 +147,7 @@ impl Driver {
         }
         let node = self.cluster.restarts.current?.launch.node;
         (needs_nodes && !self.cluster.is_listening(node))
-            .then(|| Input::Executed(Err(format!("node {node} is down"))))
+            .then(|| Input::Executed(Err(format!("node {node} is down")).into()))
     }
 }
 

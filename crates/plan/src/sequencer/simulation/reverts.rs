@@ -62,7 +62,7 @@ fn complete(driver: &mut Driver, mut goal: Goal, recovery: Goal) -> Option<Endin
             Ok(Some(ending @ (Ending::Reverted { .. } | Ending::RevertUndone))) => return Some(ending),
             Err(Rejection::NothingToUndo) => return None,
             Err(Rejection::PastUndo) => REVERT,
-            Ok(Some(Ending::Failed { problem, .. })) if problem == "a broker has run" => REVERT,
+            Ok(Some(Ending::Failed { problem, .. })) if problem.to_string() == "a broker has run" => REVERT,
             Ok(None) => recovery,
             Ok(Some(Ending::Failed { .. })) if driver.has_injected_fault => recovery,
             other => panic!("{case}: {other:?} after {}", driver.transcript()),

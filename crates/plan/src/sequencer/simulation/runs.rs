@@ -45,7 +45,7 @@ impl Driver {
                 problem,
                 can_roll_back,
                 ..
-            } => (problem, can_roll_back),
+            } => (problem.to_string(), can_roll_back),
             other => panic!("the run ended with {other:?}"),
         }
     }

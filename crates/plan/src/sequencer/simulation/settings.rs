@@ -74,7 +74,7 @@ impl Driver {
         for _ in 0..100 {
             self.maybe_change_setting();
             match self.run(goal).unwrap() {
-                Some(Ending::Failed { problem, .. }) => assert_eq!(problem, DIFFERENCE),
+                Some(Ending::Failed { problem, .. }) => assert_eq!(problem.to_string(), DIFFERENCE),
                 ending => return ending,
             }
         }
