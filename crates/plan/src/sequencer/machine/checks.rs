@@ -6,9 +6,8 @@ use std::ops::ControlFlow;
 use kraft_bridge_protocol::NodeId;
 
 use super::{Pending, Sequencer};
-use crate::sequencer::check::CheckKind;
 use crate::sequencer::gates::Gate;
-use crate::sequencer::schedule::{Moment, Point, Validity, next_check};
+use crate::sequencer::schedule::{CheckKind, Moment, Point, Validity, next_check};
 use crate::sequencer::situation::Decision;
 use crate::sequencer::{Effect, Ending, Next, Observation, Scope};
 

@@ -19,14 +19,13 @@ use self::reconcile::Reconciled;
 use self::restarts::Watch;
 use self::resync::Resync;
 use self::waits::RETRY_INTERVAL;
-use super::check::CheckKind;
 use super::gates::{Gate, Wait};
 use super::header::Header;
 use super::history::History;
 use super::journal::Event;
 use super::mismatch::stale_capture;
 use super::pace::{Pace, Pacer};
-use super::schedule::{Moment, Passed, RunFacts, Validity};
+use super::schedule::{CheckKind, Moment, Passed, RunFacts, Validity};
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::{Group, Step, titles};
 use super::{

@@ -58,7 +58,7 @@ impl Sequencer {
             effect,
             Effect::Check(Check::Retention(_) | Check::LogStarts(_) | Check::Started(_))
         ) {
-            // Its failure is urgent: the broker may be about to delete messages.
+            // Its failure is urgent: a broker begins to delete messages 30 seconds after its start.
             return self.effects.push(effect);
         }
         self.continue_check(OpenCheck {

@@ -8,9 +8,9 @@ use std::time::Duration;
 use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
 
 use super::Sequencer;
-use crate::sequencer::check::CheckKind;
 use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::Mismatch;
+use crate::sequencer::schedule::CheckKind;
 use crate::sequencer::{Failure, Observation, Progress, Remedy, Scope};
 
 const STUCK_TIMEOUT: Duration = Duration::from_mins(1);

@@ -10,7 +10,7 @@ use crate::sequencer::journal::Event;
 use crate::sequencer::situation::{Decision, Situation};
 use crate::sequencer::step::{Group, Setup, Step, combined_nodes_needed};
 use crate::sequencer::table::Condition;
-use crate::sequencer::{Action, Extent, Goal, Launch, Operation, Programs, Restart, Task, apache};
+use crate::sequencer::{Action, Goal, Launch, Operation, Programs, Restart, Task, apache};
 use crate::{Method, Stage};
 
 /// Everything that the schedule depends on.
@@ -31,6 +31,17 @@ pub(in crate::sequencer) struct RunFacts {
     pub(in crate::sequencer) has_checked_brokers: bool,
     /// True for a rollback or an undo after the brokers may have started, until a check shows that none has run.
     pub(in crate::sequencer) reverses_start: bool,
+}
+
+/// The clients that [`Check::Activity`](super::Check::Activity) waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// Between two restarts: those that already seem to have stopped.
+    Overdue,
+    /// After the first restart, and before a pause: those that a restarted broker has taken over.
+    Exposed,
+    /// After the last restart: also slower ones, and the frequent ones that have worked before.
+    Final,
 }
 
 /// A point between two restarts in KRaft mode.
@@ -170,6 +181,7 @@ impl Point<'_> {
         matches!(self.situation.history.goal(), Goal::Revert(_))
     }
 
+    /// Returns true if topics may have become compacted since their batches were searched.
     pub(super) fn with_batches(&self) -> bool {
         !self.run.has_checked_brokers
     }

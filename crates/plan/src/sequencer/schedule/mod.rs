@@ -7,101 +7,92 @@
 //! ```
 //!
 //! At each [`Moment`], the sequencer runs the first row whose condition holds, unless its check has passed and is still
-//! valid. It then observes the cluster and decides again, until no row is due. Rows with the same check share their
-//! results. The results are not journaled, so a resumed run repeats the checks.
+//! valid. It then observes the cluster and decides again, until no row is due. The results are not journaled, so a
+//! resumed run repeats the checks.
+//!
+//! A row with `check` declares a [`Check`], and one with `again` repeats it and shares its results. The argument and the
+//! condition are methods in `conditions.rs`. `src/apply/checks.rs` has the function that runs each check.
 //!
 //! `docs/reference/checks.md` is generated from the table.
 
+#[macro_use]
+mod declare;
 mod conditions;
 mod moment;
 #[cfg(test)]
 mod page;
 mod passed;
 
+use kraft_bridge_protocol::NodeId;
+
+pub use self::conditions::Extent;
 pub(super) use self::conditions::{Point, RunFacts};
+use self::declare::Argument;
 pub(super) use self::moment::{Moment, Validity};
 pub(super) use self::passed::Passed;
-use super::check::{Check, CheckKind};
-
-/// Declares the table. The argument of a check and the condition are methods of [`Point`].
-macro_rules! schedule {
-    ($(
-        $(#[doc = $doc:literal])*
-        $moment:ident: $check:ident $(($argument:ident))? $({ $field:ident })?, $per:ident, $until:ident, $condition:ident;
-    )*) => {
-        const SCHEDULE: &[Row] = &[$(Row {
-            moment: Moment::$moment,
-            kind: CheckKind::$check,
-            check: |_point| Check::$check $((_point.$argument()))? $({ $field: _point.$field() })?,
-            per: Per::$per,
-            until: Validity::$until,
-            condition: |point| point.$condition(),
-            #[cfg(test)]
-            description: concat!($($doc),*),
-        }),*];
-    };
-}
+use super::{Launch, Programs, Restart};
+use crate::restart::RestartPoint;
 
 schedule! {
-    // moment        check                         per      valid until   condition
+    // moment        check                                             per      valid until   condition
     /// The plan's files were not edited, or still pass `preflight`. Only in a migration.
-    AfterPause:      Edits,                        Cluster, NextQuestion, is_migration;
+    AfterPause:      check Edits,                                      Cluster, NextQuestion, is_migration;
     /// A rollback or an undo is still possible, because no broker has run in the other mode.
-    Beginning:       Unstarted,                    Cluster, NextAction,   reverses_start;
+    Beginning:       check Unstarted,                                  Cluster, NextAction,   reverses_start;
     /// The programs of the remaining steps can start. Before the first step that changes anything.
-    BeforeStep:      Programs(programs),           Cluster, NextReplan,   is_changing_step;
+    BeforeStep:      check Programs(programs: Programs),               Cluster, NextReplan,   is_changing_step;
     /// The same, before each step that cannot be reversed.
-    BeforeStep:      Programs(programs),           Cluster, NextStep,     is_irreversible_step;
+    BeforeStep:      again Programs(programs),                         Cluster, NextStep,     is_irreversible_step;
     /// Offline, after a pause: ZooKeeper still has the metadata of the capture.
-    BeforeCheckStep: Capture,                      Cluster, NextAction,   relies_on_capture;
+    BeforeCheckStep: check Capture,                                    Cluster, NextAction,   relies_on_capture;
 
     /// No transaction has become exposed, if the action relies on that.
-    BeforeChange:    Transactions(restart_point),  Cluster, NextPause,    exposes_transactions;
+    BeforeChange:    check Transactions(restart_point: RestartPoint),  Cluster, NextPause,    exposes_transactions;
     /// All nodes will restart with the settings that they run with. In a migration, no client is known to fail.
-    BeforeChange:    Settings(all_restarts),       Cluster, NextQuestion, always;
+    BeforeChange:    check Settings(all_restarts: Vec<Restart>),       Cluster, NextQuestion, always;
     /// Offline, before a rollback reverts the directories: no broker has run in KRaft mode.
-    BeforeChange:    Unstarted,                    Cluster, NextAction,   reverts_directories;
+    BeforeChange:    again Unstarted,                                  Cluster, NextAction,   reverts_directories;
 
     /// The nodes that stop will restart with the settings that they run with.
-    BeforeStop:      Settings(stopping_restarts),  Node,    NextAction,   is_real_run;
+    BeforeStop:      again Settings(stopping_restarts),                Node,    NextAction,   is_real_run;
     /// With Apache Kafka's controllers, in dual write: ZooKeeper matches the metadata log.
-    BeforeStop:      Parity,                       Cluster, NextAction,   relies_on_parity;
+    BeforeStop:      check Parity,                                     Cluster, NextAction,   relies_on_parity;
     /// Before the last restart in migration mode: the controllers are ready to take over.
-    BeforeStop:      Takeover,                     Cluster, NextAction,   precedes_takeover;
+    BeforeStop:      check Takeover,                                   Cluster, NextAction,   precedes_takeover;
     /// The replicas of the brokers are recorded. No follower that takes over has lost its oldest records.
-    BeforeStop:      RecordReplicas(ready_to_stop), Node,   NextStart,    always;
+    BeforeStop:      check RecordReplicas(ready_to_stop: Vec<NodeId>), Node,    NextStart,    always;
 
     /// In a revert: the brokers' files still fit the data that it has written.
-    BeforeStart:     RevertConfigs,                Cluster, NextAction,   is_revert;
+    BeforeStart:     check RevertConfigs,                              Cluster, NextAction,   is_revert;
     /// Before the first start of the target release in dual write: it accepts the topic configs.
-    BeforeStart:     TopicConfigs { with_batches }, Cluster, NextAction,  is_first_upgrade;
+    BeforeStart:     check TopicConfigs { with_batches: bool },        Cluster, NextAction,   is_first_upgrade;
     /// In a resumed outage: the brokers' directories are still prepared.
-    BeforeStart:     Prepared(final_brokers),      Node,    NextAction,   relies_on_preparation;
+    BeforeStart:     check Prepared(final_brokers: Vec<NodeId>),       Node,    NextAction,   relies_on_preparation;
 
     /// The brokers retain as much as before their stops.
-    Serving:         Retention(serving_brokers),   Node,    NextStart,    always;
+    Serving:         check Retention(serving_brokers: Vec<Launch>),    Node,    NextStart,    always;
     /// In a rolling restart: no election of the brokers would spread a loss.
-    Serving:         LogStarts(starting_brokers),  Node,    NextStart,    is_batch_serving;
+    Serving:         check LogStarts(starting_brokers: Vec<NodeId>),   Node,    NextStart,    is_batch_serving;
     /// In a rolling restart: their settings, log directories and processes have only the planned changes.
-    Serving:         Started(batch_launches),      Node,    NextStart,    is_batch_serving;
+    Serving:         check Started(batch_launches: Vec<Launch>),       Node,    NextStart,    is_batch_serving;
 
     /// The same, for controllers and in an outage.
-    InSync:          Started(ready_launches),      Node,    NextStart,    always;
+    InSync:          again Started(ready_launches),                    Node,    NextStart,    always;
     /// The brokers have the records that they had before their stops. Log start offsets and leaders are restored.
-    InSync:          Replicas(ready_brokers),      Node,    NextStart,    has_awaited_replicas;
+    InSync:          check Replicas(ready_brokers: Vec<NodeId>),       Node,    NextStart,    has_awaited_replicas;
 
     /// After the first restart in KRaft mode: the clients that the broker has taken over are still active.
-    BetweenRestarts: Activity(exposed_clients),    Cluster, NextRoll,     is_in_kraft_mode;
+    BetweenRestarts: check Activity(exposed_clients: Extent),          Cluster, NextRoll,     is_in_kraft_mode;
     /// After the other restarts, and after the interval: no client has stopped.
-    BetweenRestarts: Activity(awaited_clients),    Cluster, NextRestart,  is_in_kraft_mode;
+    BetweenRestarts: again Activity(awaited_clients),                  Cluster, NextRestart,  is_in_kraft_mode;
 
     /// After an outage, once all replicas are in sync: the brokers have the records that they had before it.
-    AfterWait:       Replicas(all_brokers),        Node,    NextStart,    ends_outage;
+    AfterWait:       again Replicas(all_brokers),                      Node,    NextStart,    ends_outage;
 
     /// All nodes will restart with the settings that they run with.
-    BeforeQuestion:  Settings(all_restarts),       Cluster, NextQuestion, always;
+    BeforeQuestion:  again Settings(all_restarts),                     Cluster, NextQuestion, always;
     /// The same, for the nodes that were compared before the last action or wait.
-    BeforeQuestion:  Settings(all_restarts),       Node,    NextAction,   is_real_run;
+    BeforeQuestion:  again Settings(all_restarts),                     Node,    NextAction,   is_real_run;
 }
 
 /// A row of the schedule.
@@ -138,10 +129,10 @@ impl Row {
             return None;
         }
         let mut check = (self.check)(point);
-        if self.per == Per::Node {
-            check.retain_nodes(|node| !is_valid(Some(node)));
-        }
-        let nodes = check.nodes();
+        let is_due = |node| self.per == Per::Cluster || !is_valid(Some(node));
+        let nodes = check
+            .argument()
+            .and_then(|argument| argument.retain_nodes(&is_due));
         passed.insert(self.kind, nodes.as_deref().unwrap_or_default());
         // A check without nodes passes at once.
         let has_no_node = nodes.is_some_and(|nodes| nodes.is_empty());

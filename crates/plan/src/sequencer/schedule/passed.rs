@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use kraft_bridge_protocol::NodeId;
 
 use super::conditions::Checkpoint;
-use super::{SCHEDULE, Validity};
-use crate::sequencer::check::CheckKind;
+use super::{CheckKind, SCHEDULE, Validity};
 
 /// The valid results. A check is added when it begins, because a failure ends the run.
 #[derive(Debug, Default)]
