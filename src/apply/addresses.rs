@@ -23,7 +23,7 @@ impl<'a> Driver<'a> {
     pub(super) fn check_addresses(&mut self, checked: &[(&'a Node, Checked)]) -> anyhow::Result<()> {
         let (plan, elsewhere) = (self.plan, self.site.nodes_in_other_networks()?);
         // A probe would exit before the operator has run the other tasks.
-        let local = self.site.has_manual_tasks().then(|| local_hosts(plan));
+        let local = (!self.site.capabilities().runs_remote_tasks).then(|| local_hosts(plan));
         let is_manual = |node: &Node| local.as_ref().is_some_and(|hosts| !hosts.contains(&*node.host));
         let (mut findings, mut nodes, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
         for &(node, ref checked) in checked {

@@ -102,12 +102,6 @@ impl Findings {
         merge(self.step_blockers.iter().cloned().collect())
     }
 
-    /// Returns true if this host, and not only a node, has reported a finding with this code.
-    pub(super) fn has_own(&self, code: Code) -> bool {
-        let mut all = self.by_source.values().flatten().chain(&self.added);
-        all.any(|(finding, node)| finding.code == code && node.is_none())
-    }
-
     /// Returns the failure for the blockers that were added since the last call; `None` if there are none.
     pub(super) fn take_failure(&mut self) -> Option<Failure> {
         let count = std::mem::take(&mut self.blockers).len();
@@ -284,16 +278,12 @@ mod tests {
     }
 
     #[test]
-    fn finding_of_a_node_does_not_count_as_own() {
+    fn finding_of_a_node_recommends_no_acceptance() {
         for (node, is_own) in [(Some(NodeId(1)), false), (None, true)] {
             let mut findings = Findings::default();
 
-            findings.add(
-                node,
-                [Code::SettingsNotChecked, Code::AnonymousVolume].map(|code| code.at("a", "b")),
-            );
+            findings.add(node, [Code::SettingsNotChecked.at("a", "b")]);
 
-            assert_eq!(findings.has_own(Code::AnonymousVolume), is_own);
             assert_eq!(findings.remedies.contains(&Remedy::AcceptUnknownSettings), is_own);
         }
     }

@@ -140,14 +140,18 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
-    interrupt::install(driver.site.is_manual(), plan.view.route.clone(), move || {
-        let findings = Findings::load(&files::findings(&own_plan, goal));
-        let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
-        match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {
-            Ok(summary) => summary.to_string(),
-            Err(error) => plain_text(&error),
-        }
-    })?;
+    interrupt::install(
+        !driver.site.capabilities().controls_nodes,
+        plan.view.route.clone(),
+        move || {
+            let findings = Findings::load(&files::findings(&own_plan, goal));
+            let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
+            match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {
+                Ok(summary) => summary.to_string(),
+                Err(error) => plain_text(&error),
+            }
+        },
+    )?;
     let ending = driver.drive(goal, &mut sequencer);
     let finished = ending.and_then(|ending| Ok((driver.finish(&ending)?, ending)));
     let (deliverables, mut ending) = finished.map_err(|error| {
@@ -162,7 +166,7 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
         *remedies = driver.remedies(&sequencer);
     }
     let other_files = match &ending {
-        Ending::Migrated { .. } | Ending::Reverted { .. } if driver.site.keeps_files() => {
+        Ending::Migrated { .. } | Ending::Reverted { .. } if driver.site.capabilities().keeps_files => {
             driver.nodes_with_other_files()?
         }
         _ => Vec::new(),
@@ -204,7 +208,7 @@ impl<'a> Driver<'a> {
         }
         let instruct = console::instructor(out.clone());
         let site = options.executor.site(plan, options.hook_timeout, instruct)?;
-        let timeout = (!site.is_manual()).then_some(options.timeout);
+        let timeout = site.capabilities().controls_nodes.then_some(options.timeout);
         let sequencer = Sequencer::new(
             &plan.manifest,
             journal.entries(),

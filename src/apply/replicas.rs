@@ -55,7 +55,7 @@ impl Driver<'_> {
                 vec![gap("the replicas were not recorded", &error)],
             )
         });
-        let findings = self.expected(goal)?.judge_record(findings);
+        let findings = self.expected(goal, brokers)?.judge_record(findings);
         if self.note(findings) {
             let directory = files::data(plan);
             fs::create_dir_all(&directory).map_err(FileError::at(&directory, "create"))?;
@@ -122,7 +122,7 @@ impl Driver<'_> {
                 self.update_listing(listing, findings.iter().any(|it| it.code == Code::SegmentLost))?;
             }
         }
-        let findings = self.expected(goal)?.judge_comparison(findings);
+        let findings = self.expected(goal, brokers)?.judge_comparison(findings);
         if self.note(findings) && harmful.is_empty() {
             if !self.is_dry_run
                 && !leaderships.is_empty()
@@ -144,12 +144,12 @@ impl Driver<'_> {
         losses.into_iter().filter_map(unaccepted).collect()
     }
 
-    fn expected(&self, goal: Goal) -> anyhow::Result<Expected> {
+    fn expected(&self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Expected> {
         let is_in_hand_over = self.position()?.is_in_hand_over();
         Ok(Expected {
             goal,
             method: self.plan.manifest.method,
-            copies_volumes: is_in_hand_over && self.console.findings.has_own(Code::AnonymousVolume),
+            copies_volumes: is_in_hand_over && brokers.iter().any(|&id| self.site.has_copied_data(id)),
         })
     }
 }

@@ -51,7 +51,10 @@ impl Driver<'_> {
     /// Starts nodes, and notes where the logs of this start begin.
     pub(super) fn start_watched(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
         let mut known = Vec::new();
-        for &launch in launches.iter().filter(|_| !self.site.reports_exits()) {
+        for &launch in launches
+            .iter()
+            .filter(|_| !self.site.capabilities().reports_exits)
+        {
             let records = [
                 self.recorded_logs(launch)?,
                 files::read_json(&last_logs(self.plan, launch.node))?,
@@ -98,7 +101,7 @@ impl Driver<'_> {
                     reports.insert(id, found.report);
                 }
                 // The operator sees the result of a start by hand.
-                Err(_) if start.has_warned || self.site.has_manual_tasks() => {}
+                Err(_) if start.has_warned || !self.site.capabilities().runs_remote_tasks => {}
                 Err(problem) => {
                     start.has_warned = true;
                     self.report(Progress::Warning(format!(

@@ -8,9 +8,8 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::{Plan, Program};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_rehearsal::{Installation, node_plugins, rehearse};
-use kraft_bridge_site::containers;
 use kraft_bridge_site::containers::Deployment;
-use kraft_bridge_site::systemd::Fleet;
+use kraft_bridge_site::{Placement, containers};
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
@@ -51,13 +50,13 @@ impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
         let (mut homes, mut unpacked) = (self.kafka_home, Vec::new());
-        let fleet = Fleet::load(&plan)?;
-        if let Some(deployment) = Deployment::load(&plan)? {
+        let placement = Placement::load(&plan)?;
+        if let Placement::Containers(deployment) = &placement {
             ensure!(
                 homes.is_empty(),
                 "this plan is rehearsed in its target image; remove --kafka-home"
             );
-            return rehearse_in_container(&plan, &deployment, self.trust_plugins, out);
+            return rehearse_in_container(&plan, deployment, self.trust_plugins, out);
         }
         let plugins = short_list(node_plugins(&plan)?);
         ensure!(
@@ -65,7 +64,9 @@ impl Rehearse {
             "the rehearsal would run copies of the brokers' plugins on this host: {plugins}; add \
              --trust-plugins if you trust every user who can write them"
         );
-        if let Some(fleet) = fleet.as_ref().filter(|_| homes.is_empty()) {
+        if let Placement::Hosts(fleet) = &placement
+            && homes.is_empty()
+        {
             let bridge = plan.has_plugins_on_bridge().then_some(Program::KafkaBridge);
             for program in [Program::KafkaNew].into_iter().chain(bridge) {
                 let directory = tempfile::tempdir()?;

@@ -22,9 +22,8 @@ use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
-use kraft_bridge_site::containers::Deployment;
-use kraft_bridge_site::local_hosts;
-use kraft_bridge_site::systemd::{Fleet, HostChanges};
+use kraft_bridge_site::systemd::HostChanges;
+use kraft_bridge_site::{Placement, local_hosts};
 use kraft_bridge_terminal::{Diagnostic, FindingsText, Terminal, needs_review};
 use serde::Serialize;
 
@@ -165,19 +164,10 @@ pub(crate) fn check_plan_with(
     };
     groups.push((CONNECTIONS, connections, skipped));
     let mut report = PlanReport::default();
-    if let Some(deployment) = Deployment::load(plan)? {
-        report.images = deployment.cluster(plan).describe_images();
-        groups.push(("containers", deployment.cluster(plan).findings(is_started)?, None));
-    }
     groups.extend(sessions.map(|(findings, skipped)| (zookeeper_sessions::CHECK, findings, skipped)));
-
-    // Once a plan has changed the hosts, each run checks the programs that it still needs.
-    if let Some(fleet) = Fleet::load(plan)?
-        && (!is_started || !fleet.has_peers() && journal::read(plan)?.is_empty())
-    {
-        let (findings, changes) = fleet.preflight(plan, is_finalized);
-        report.hosts = changes;
-        groups.push(("hosts", findings, None));
+    if let Some(check) = Placement::load(plan)?.check(plan, is_started, is_finalized)? {
+        (report.images, report.hosts) = (check.images, check.hosts);
+        groups.push((check.name, check.findings, None));
     }
     for (name, findings, skipped) in groups.into_iter().rev() {
         report.prepend(name, findings, skipped, &accepted);

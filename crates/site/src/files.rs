@@ -30,6 +30,11 @@ pub fn tasks(plan: &Plan) -> PathBuf {
     plan.state().join("tasks")
 }
 
+/// Returns the empty file that exists once the hand-over has copied a broker's data to another volume.
+pub(crate) fn copied_data(plan: &Plan, broker: NodeId) -> PathBuf {
+    plan.state().join(format!("copied-{broker}"))
+}
+
 /// Returns the directory with the requests and responses that watch a start.
 pub fn watch(plan: &Plan) -> PathBuf {
     plan.state().join("watch")

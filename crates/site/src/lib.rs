@@ -10,6 +10,7 @@ pub mod identity;
 mod local;
 mod manual;
 mod options;
+mod placement;
 pub mod process;
 pub mod remote;
 pub mod systemd;
@@ -29,12 +30,18 @@ pub use self::exchange::{Exchange, Outputs, exchange, exchange_in};
 pub use self::local::local_hosts;
 pub use self::manual::{Instruct, Instruction};
 pub use self::options::ExecutorOptions;
+pub use self::placement::{Placement, PlacementCheck};
 
 /// One result for each node of a call, in the same order.
 pub type PerNode<T> = Vec<anyhow::Result<T>>;
 
 /// The place where a plan's nodes run: hosts with systemd, hosts that hooks or the operator control, or a container platform.
 pub trait Site {
+    /// Returns the properties that do not depend on the state of the nodes.
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::HOSTS
+    }
+
     /// Stops or starts all `services` at once: one may not become ready without the others.
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()>;
 
@@ -53,11 +60,6 @@ pub trait Site {
     /// Returns the known states of the nodes. They may be some seconds old, but [`Scope::Partitions`] misses no replacement.
     fn states(&self, _: Scope) -> Result<NodeStates, String> {
         Ok(NodeStates::new())
-    }
-
-    /// Returns true if [`Site::states`] shows a node that has exited, so that no task has to watch a start.
-    fn reports_exits(&self) -> bool {
-        false
     }
 
     /// Reports what endangers a stop. If `is_last_chance`, the next [`Site::check`] uses no earlier result.
@@ -95,20 +97,33 @@ pub trait Site {
         Ok(BTreeSet::new())
     }
 
-    /// Returns true if the operator stops and starts the nodes.
-    fn is_manual(&self) -> bool {
+    /// Returns true if the hand-over has copied a broker's data to another volume.
+    fn has_copied_data(&self, _broker: NodeId) -> bool {
         false
     }
+}
 
-    /// Returns true if the operator runs the tasks on other hosts.
-    fn has_manual_tasks(&self) -> bool {
-        false
-    }
+/// The properties in which the sites differ.
+#[derive(Clone, Copy, Debug)]
+pub struct Capabilities {
+    /// False if the operator stops and starts the nodes.
+    pub controls_nodes: bool,
+    /// False if the operator runs the tasks on other hosts.
+    pub runs_remote_tasks: bool,
+    /// True if [`Site::states`] shows a node that has exited, so that no task has to watch a start.
+    pub reports_exits: bool,
+    /// True if a node's configuration file outlives its process.
+    pub keeps_files: bool,
+}
 
-    /// Returns true if a node's configuration file outlives its process.
-    fn keeps_files(&self) -> bool {
-        true
-    }
+impl Capabilities {
+    /// The capabilities of hosts that systemd or hooks control.
+    const HOSTS: Capabilities = Capabilities {
+        controls_nodes: true,
+        runs_remote_tasks: true,
+        reports_exits: false,
+        keeps_files: true,
+    };
 }
 
 /// The files that describe the cluster after a run.

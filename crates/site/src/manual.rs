@@ -11,7 +11,7 @@ use kraft_bridge_protocol::text::shell_quoted;
 use serde::Serialize;
 
 use crate::hook::Hosts;
-use crate::{Exchange, PerNode, Service, Site, Verb};
+use crate::{Capabilities, Exchange, PerNode, Service, Site, Verb};
 
 /// Shows an instruction to the operator, or fails if there is none.
 pub type Instruct = Box<dyn Fn(Instruction) -> anyhow::Result<()> + Sync>;
@@ -34,6 +34,14 @@ pub(crate) struct Manual<'a> {
 }
 
 impl Site for Manual<'_> {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            controls_nodes: false,
+            runs_remote_tasks: self.hosts.node_hook.is_some(),
+            ..Capabilities::HOSTS
+        }
+    }
+
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
         for service in services {
             let (id, host) = (service.node.id, &service.node.host);
@@ -77,14 +85,6 @@ impl Site for Manual<'_> {
             pause(Duration::from_millis(200));
         }
         Ok(results)
-    }
-
-    fn is_manual(&self) -> bool {
-        true
-    }
-
-    fn has_manual_tasks(&self) -> bool {
-        self.hosts.node_hook.is_none()
     }
 }
 

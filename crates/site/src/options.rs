@@ -11,12 +11,12 @@ use kraft_bridge_observe::journal::read_json;
 use kraft_bridge_plan::{Plan, quoted};
 use serde::{Deserialize, Serialize};
 
-use crate::containers::{Containers, Deployment};
+use crate::containers::Containers;
 use crate::hook::{Hook, Hosts};
 use crate::manual::Manual;
 use crate::process::Supervisor;
-use crate::systemd::{Fleet, Systemd};
-use crate::{Instruct, Site};
+use crate::systemd::Systemd;
+use crate::{Instruct, Placement, Site};
 
 /// The executor options of the command line. With none of them, the operator performs the node actions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,13 +50,11 @@ impl ExecutorOptions {
             supervisor,
             node_hook,
         };
-        if let Some(fleet) = Fleet::load(plan)? {
-            return Ok(Box::new(Systemd::new(hosts, fleet)));
-        }
-        Ok(match (Deployment::load(plan)?, &self.hook) {
-            (Some(deployment), _) => Box::new(Containers::new(hosts, deployment)),
-            (None, Some(script)) => Box::new(Hook { hosts, script }),
-            (None, None) => Box::new(Manual { hosts, instruct }),
+        Ok(match (Placement::load(plan)?, &self.hook) {
+            (Placement::Hosts(fleet), _) => Box::new(Systemd::new(hosts, fleet)),
+            (Placement::Containers(deployment), _) => Box::new(Containers::new(hosts, deployment)),
+            (Placement::Unmanaged, Some(script)) => Box::new(Hook { hosts, script }),
+            (Placement::Unmanaged, None) => Box::new(Manual { hosts, instruct }),
         })
     }
 

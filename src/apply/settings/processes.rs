@@ -37,7 +37,7 @@ pub(super) fn read(
     nodes: &[&Node],
     last: &BTreeMap<NodeId, CommandLine>,
 ) -> Processes {
-    if nodes.is_empty() || !(last.is_empty() || site.keeps_files()) {
+    if nodes.is_empty() || !(last.is_empty() || site.capabilities().keeps_files) {
         return Processes::new();
     }
     let request = |it: &Node| {

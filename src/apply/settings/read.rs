@@ -142,7 +142,7 @@ impl Driver<'_> {
     pub(super) fn read_running(&self, launches: &[Launch]) -> anyhow::Result<Vec<Reading>> {
         let mut nodes = self.nodes(launches.iter().map(|launch| launch.node))?;
         let described = describe_nodes(self.plan, &nodes);
-        if self.site.has_manual_tasks() {
+        if !self.site.capabilities().runs_remote_tasks {
             // Each task on another host is work for the operator.
             let local = local_hosts(self.plan);
             nodes.retain(|it| {

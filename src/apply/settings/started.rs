@@ -140,7 +140,7 @@ impl Driver<'_> {
     fn changed_process(&self, now: &Reading) -> anyhow::Result<Vec<Finding>> {
         let (id, before) = (now.launch.node, self.saved(now.launch)?);
         let problem = match [&before, now].map(|it| it.process.as_ref()?.jvm.as_ref()) {
-            [Some(old), Some(new)] => return Ok(old.compare(new, id, self.site.keeps_files())),
+            [Some(old), Some(new)] => return Ok(old.compare(new, id, self.site.capabilities().keeps_files)),
             _ if now.launch.program == Program::KraftBridge => return Ok(Vec::new()),
             // It is the controller's first start with Apache Kafka.
             [None, _] if self.node(id)?.broker.is_none() => return Ok(Vec::new()),

@@ -14,6 +14,7 @@ use kraft_bridge_plan::generate::{BrokerFile, Options};
 use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
+use kraft_bridge_site::Placement;
 use kraft_bridge_site::containers::deployment::config_of;
 use kraft_bridge_site::containers::images::{ImageChoice, Images};
 use kraft_bridge_site::containers::inspect::Inspected;
@@ -213,7 +214,7 @@ pub(super) fn refresh(
     accepted: &[Acceptance],
     controller_log_dir: &mut Option<String>,
 ) -> anyhow::Result<bool> {
-    let Some(mut deployment) = Deployment::load(plan)? else {
+    let Placement::Containers(mut deployment) = Placement::load(plan)? else {
         ensure!(
             images.is_empty(),
             "--image requires a plan that was created with --compose or --statefulset"
@@ -260,7 +261,7 @@ pub(super) fn refresh(
 
 /// Removes the brokers that a plan lacks from its deployment: those that were removed, or are not registered.
 pub(super) fn forget_removed(plan: &Plan) -> anyhow::Result<()> {
-    if let Some(mut deployment) = Deployment::load(plan)? {
+    if let Placement::Containers(mut deployment) = Placement::load(plan)? {
         deployment
             .brokers
             .retain(|id, _| plan.manifest.node(*id).is_some());

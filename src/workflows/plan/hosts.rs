@@ -20,6 +20,7 @@ use kraft_bridge_plan::generate::{Adoption, BrokerFile};
 use kraft_bridge_plan::{Host, Manifest, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
+use kraft_bridge_site::Placement;
 use kraft_bridge_site::files::copy_of;
 use kraft_bridge_site::identity::registrations;
 use kraft_bridge_site::systemd::{Access, Discovery, Fleet, NamedBy, config_of};
@@ -321,7 +322,7 @@ impl HostRefresh {
             discovery: None,
             has_changed: false,
         };
-        let Some(mut fleet) = Fleet::load(plan)? else {
+        let Placement::Hosts(mut fleet) = Placement::load(plan)? else {
             ensure!(
                 options.access.is_none() && options.archives.is_empty(),
                 "--ssh, --ansible and --kafka-archive require a plan that was created with --ssh or --ansible"

@@ -16,9 +16,7 @@ use kraft_bridge_observe::journal;
 use kraft_bridge_observe::journal::read_json;
 use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, catch_up, position};
 use kraft_bridge_plan::{Manifest, Plan, Stage, quoted};
-use kraft_bridge_site::ExecutorOptions;
-use kraft_bridge_site::containers::Deployment;
-use kraft_bridge_terminal::error_message;
+use kraft_bridge_site::{ExecutorOptions, Placement};
 
 pub(crate) use self::cluster::ClusterStatus;
 pub(crate) use self::condition::{Condition, WaitResult};
@@ -71,9 +69,7 @@ impl Subject {
         if condition.is_none_or(|it| it == Condition::Parity) {
             super::apache::complete(plan, &mut seen);
         }
-        if let Some(deployment) = Deployment::load(plan)? {
-            seen.add_states(deployment.cluster(plan).states());
-        }
+        seen.add_states(Placement::load(plan)?.states(plan));
         Ok((seen, Some(position)))
     }
 
@@ -94,10 +90,11 @@ impl Subject {
                 position.down = nodes
                     .filter(|&id| !seen.is_running(id) || seen.is_rejected(id))
                     .collect();
-                if let Some(deployment) = Deployment::load(plan)? {
+                let placement = Placement::load(plan)?;
+                if placement.creates_controller_addresses() {
                     ignore_absent_controllers(&mut seen, &plan.manifest, &position);
-                    seen.problems.extend(definition_problem(&deployment, plan));
                 }
+                seen.problems.extend(placement.definition_problem(plan));
                 let path = quoted(&plan.path);
                 let executor = ExecutorOptions::last_used(plan)?.arguments();
                 let mut progress = Progress::new(position, &path, &executor);
@@ -145,14 +142,6 @@ impl Subject {
             pause(delay(started, WAIT_INTERVAL).min(remaining));
         }
     }
-}
-
-/// Describes the definitions of a plan's containers if they were overwritten, or cannot be read.
-fn definition_problem(deployment: &Deployment, plan: &Plan) -> Option<String> {
-    Some(match deployment.cluster(plan).overwritten().transpose()? {
-        Ok(problem) => format!("{problem}; the next `apply`, `rollback` or `revert` restores it"),
-        Err(error) => format!("the containers were not checked: {}", error_message(&error)),
-    })
 }
 
 /// Treats a controller as down instead of unreachable before its container is created, and after it is removed.

@@ -18,8 +18,8 @@ use kraft_bridge_tunnel::{Route, Target};
 
 use super::deployment::config_of;
 use super::{Deployment, Location, TaskContainer};
+use crate::Placement;
 use crate::files::copies;
-use crate::systemd::Fleet;
 
 /// The tunnel through a temporary container, if the cluster needs one. Dropping it removes that container.
 #[derive(Debug, Default)]
@@ -35,11 +35,13 @@ impl Drop for Gateway {
 
 /// Gives a plan the copies of the brokers' files, and connects it to any containers until the result is dropped.
 pub fn attach(plan: &mut Plan) -> anyhow::Result<Gateway> {
-    if let Some(fleet) = Fleet::load(plan)? {
-        plan.view = fleet.view(&plan.hosts(), plan.operator_files()?);
-    }
-    let Some(deployment) = Deployment::load(plan)? else {
-        return Ok(Gateway::default());
+    let deployment = match Placement::load(plan)? {
+        Placement::Containers(deployment) => deployment,
+        Placement::Hosts(fleet) => {
+            plan.view = fleet.view(&plan.hosts(), plan.operator_files()?);
+            return Ok(Gateway::default());
+        }
+        Placement::Unmanaged => return Ok(Gateway::default()),
     };
     let gateway = deployment.gateway(&plan.containers(), plan.manifest.release)?;
     let view = deployment.view(&plan.containers(), plan.operator_files()?, &gateway);

@@ -39,7 +39,7 @@ impl<'a> Cluster<'a> {
 
 impl Deployment {
     /// Reads the deployment of a plan; `None` unless the plan is for containers.
-    pub fn load(plan: &Plan) -> anyhow::Result<Option<Deployment>> {
+    pub(crate) fn load(plan: &Plan) -> anyhow::Result<Option<Deployment>> {
         if !plan.has_containers() {
             return Ok(None);
         }

@@ -156,7 +156,7 @@ impl Cluster<'_> {
     }
 
     /// Returns each image with its purpose and any change of the vendor.
-    pub fn describe_images(&self) -> Vec<String> {
+    pub(crate) fn describe_images(&self) -> Vec<String> {
         let old = self.deployment.brokers.values().map(|it| &it.image).unique();
         let new = self.upgrades().flatten().map(
             |Workload {

@@ -17,7 +17,7 @@ use super::check::check_workload;
 use super::{Cluster, Deliverables, Deployment, Location, Workload};
 use crate::hook::Hosts;
 use crate::process::{concurrently, require_all};
-use crate::{Exchange, PerNode, Service, Site, Verb};
+use crate::{Capabilities, Exchange, PerNode, Service, Site, Verb, files};
 
 /// The number of containers in which a task is tried, because a pod can be deleted at any time.
 const ATTEMPTS_MAX: usize = 4;
@@ -105,6 +105,15 @@ impl Cluster<'_> {
 }
 
 impl Site for Containers<'_> {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            reports_exits: true,
+            // The file of a stopped container is gone, and its path may lead to the sample file of an image.
+            keeps_files: false,
+            ..Capabilities::HOSTS
+        }
+    }
+
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
         let (cluster, nodes) = (self.cluster(), services.iter().map(|it| it.node.id).collect_vec());
         services.iter().try_for_each(|it| it.log(cluster.plan, verb))?;
@@ -164,10 +173,6 @@ impl Site for Containers<'_> {
         last.take_if(|(_, age)| is_gate || age.elapsed() >= STATES_AGE_MAX);
         let (states, _) = last.get_or_insert_with(|| (self.cluster().states(), Clock::start()));
         states.clone()
-    }
-
-    fn reports_exits(&self) -> bool {
-        true
     }
 
     fn findings(&self, is_last_chance: bool) -> anyhow::Result<Vec<Finding>> {
@@ -236,8 +241,7 @@ impl Site for Containers<'_> {
         }
     }
 
-    /// The file of a stopped container is gone, and its path may lead to the sample file of an image.
-    fn keeps_files(&self) -> bool {
-        false
+    fn has_copied_data(&self, broker: NodeId) -> bool {
+        files::copied_data(self.hosts.plan, broker).exists()
     }
 }

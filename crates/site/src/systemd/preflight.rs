@@ -42,7 +42,7 @@ struct Service {
 
 impl Fleet {
     /// Reports what would keep a node from being installed or started in any remaining stage. Changes nothing.
-    pub fn preflight(&self, plan: &Plan, is_finalized: bool) -> (Vec<Finding>, HostChanges) {
+    pub(crate) fn preflight(&self, plan: &Plan, is_finalized: bool) -> (Vec<Finding>, HostChanges) {
         let launches = plan.manifest.nodes.iter().flat_map(|node| {
             plan.manifest
                 .programs(node)

@@ -2,6 +2,7 @@
 
 use anyhow::ensure;
 use itertools::Itertools;
+use kraft_bridge_observe::journal::open_for_append;
 use kraft_bridge_plan::Stage;
 use kraft_bridge_protocol::NodeId;
 
@@ -13,6 +14,7 @@ use super::{Project, controller_services, definition, hand_over, service_names};
 use crate::containers::exec::output;
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Cluster, Workload};
+use crate::files::copied_data;
 use crate::process::concurrently;
 
 /// The exit status after SIGKILL.
@@ -92,6 +94,7 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
             } else {
                 for volume in OldVolume::of(project, cluster, workload.node)? {
                     volume.copy(&files)?;
+                    open_for_append(&copied_data(cluster.plan, workload.node))?;
                     copied.push(volume);
                 }
                 // This ends the hold of the health check.
