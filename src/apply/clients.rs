@@ -1,14 +1,12 @@
-//! The checks of the clients' requests and sessions in a run.
+//! The findings about clients that come from the controllers, from ZooKeeper and from the journal.
 
-use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers, downgrade_blockers};
+use kraft_bridge_diagnostics::{Code, Finding, accept, downgrade_blockers};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Goal, Timeline};
 use kraft_bridge_plan::{Plan, Program};
-use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, Findings, files};
-use crate::workflows::clients::check_clients;
 use crate::workflows::quorum::{ControllerReports, reports_of_plan};
 use crate::workflows::zero_timeouts::since_takeover;
 use crate::workflows::zookeeper_sessions;
@@ -24,25 +22,6 @@ impl Driver<'_> {
         let text = "franz-go before 1.21.0 keeps sending the request versions of Kafka 4, and reports a SASL error; \
                     restart such clients afterwards";
         self.warn(is_downgrade.then(|| text.to_owned()));
-        Ok(())
-    }
-
-    /// Reads the selected brokers again, and reports the clients that will fail.
-    pub(super) fn check_clients(&mut self, is_selected: impl Fn(NodeId) -> bool) -> anyhow::Result<()> {
-        let manifest = &self.plan.manifest;
-        let mut findings = check_clients(self.plan, is_selected)?.findings;
-        accept(&mut findings, &manifest.accepted);
-        // A client must not keep a stopped broker down. A rolling restart is blocked before its next stop.
-        let down = self.position()?.down;
-        if manifest.brokers().any(|node| down.contains(&node.id)) {
-            downgrade_blockers(&mut findings);
-        }
-        // Counts and uptimes differ at every read, which is no reason to print a finding again.
-        let subjects = Vec::from_iter(findings.iter().map(|it| (it.code, it.path.clone())));
-        if subjects != self.reported_clients || count_blockers(&findings) > 0 && !self.is_dry_run {
-            self.reported_clients = subjects;
-            self.console.findings.replace("clients", findings);
-        }
         Ok(())
     }
 }

@@ -14,21 +14,6 @@ pub(super) fn offsets(plan: &Plan) -> PathBuf {
     plan.state().join("offsets")
 }
 
-/// Returns the directory with the other recordings for the data check of a migration.
-pub(super) fn data(plan: &Plan) -> PathBuf {
-    plan.state().join("data")
-}
-
-/// Returns the directory with the listings of segments for the data check of a revert.
-pub(super) fn revert_data(plan: &Plan) -> PathBuf {
-    plan.state().join("revert-data")
-}
-
-/// Returns the file with the activity of the clients.
-pub(super) fn activity(plan: &Plan) -> PathBuf {
-    plan.state().join("client-activity.json")
-}
-
 /// Returns the empty file that exists if a broker is known to have no marker of a revert.
 pub(super) fn unmarked(plan: &Plan, broker: NodeId) -> PathBuf {
     plan.state().join(format!("unmarked-{broker}"))

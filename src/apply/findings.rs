@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_guard::Origin;
 use kraft_bridge_plan::sequencer::{Failure, Remedy};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
@@ -29,6 +30,8 @@ pub(super) struct Findings {
     blockers: BTreeSet<Finding>,
     /// The blockers of the current step.
     step_blockers: BTreeSet<Reported>,
+    /// The codes and paths that each check with [`Origin::Counters`] has last reported.
+    counted: BTreeMap<&'static str, Vec<(Code, String)>>,
     /// The remedies for the blockers of this run.
     pub(super) remedies: BTreeSet<Remedy>,
 }
@@ -63,6 +66,40 @@ impl Findings {
     pub(super) fn add(&mut self, node: Option<NodeId>, findings: impl IntoIterator<Item = Finding>) {
         for finding in findings {
             self.insert(self.step.clone(), (finding, node));
+        }
+    }
+
+    /// Adds the findings of a guard.
+    pub(super) fn record(&mut self, groups: Vec<(Origin, Vec<Finding>)>) {
+        for (origin, findings) in groups {
+            match origin {
+                Origin::Step => self.add(None, findings),
+                Origin::Node(node) => self.add(Some(node), findings),
+                Origin::Repeated(codes) => {
+                    self.forget(codes);
+                    self.add(None, findings);
+                }
+                Origin::Check(check) => self.replace(&check, findings),
+                Origin::Counters(check) => self.replace_counted(check, findings),
+            }
+        }
+    }
+
+    /// Like [`Findings::replace`], unless only the counts in the findings have changed. A blocker must fail each check.
+    fn replace_counted(&mut self, check: &'static str, findings: Vec<Finding>) {
+        let subject = |finding: &Finding| (finding.code, finding.path.clone());
+        let is_new_blocker = |finding: &Finding| {
+            finding.severity == Severity::Blocker
+                && self
+                    .blockers
+                    .iter()
+                    .all(|other| subject(other) != subject(finding))
+        };
+        let has_new_blocker = findings.iter().any(is_new_blocker);
+        let subjects = Vec::from_iter(findings.iter().map(subject));
+        let last = self.counted.insert(check, subjects.clone()).unwrap_or_default();
+        if last != subjects || has_new_blocker {
+            self.replace(check, findings);
         }
     }
 
@@ -250,6 +287,20 @@ mod tests {
         findings.add(None, [Code::RevertCompression.at("a", "zstd")]);
         assert_eq!(findings.take_failure(), Some(Failure::Blockers(1)));
         assert_eq!(findings.take_failure(), None);
+    }
+
+    #[test]
+    fn new_count_repeats_a_blocker_but_no_warning() {
+        let mut findings = Findings::default();
+        for (count, expected) in [("1 request", 1), ("2 requests", 0)] {
+            findings.record(vec![(Origin::Counters("clients"), vec![warning("a", count)])]);
+            assert_eq!(findings.take_new().len(), expected);
+        }
+        for count in ["1 request", "2 requests"] {
+            let blocker = Code::RequestVersionRemoved.at("a", count);
+            findings.record(vec![(Origin::Counters("clients"), vec![blocker])]);
+            assert_eq!(findings.take_failure(), Some(Failure::Blockers(1)));
+        }
     }
 
     #[test]

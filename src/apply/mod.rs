@@ -5,15 +5,14 @@
 //! Sequencer ───┼─ Observe ─▶ observer ─────────────────▶ ZooKeeper, controllers, brokers
 //!     ▲        ├─ Execute ─▶ operations ───────────────▶ ZooKeeper, controllers
 //!     │        │             site ─────────────────────▶ services, `run-task`
+//!     │        ├─ Check ───▶ checks ───────────────────▶ guards
 //!     └─ Input ┴─ Report, Confirm ─▶ console
 //! ```
 
-mod activity;
-mod addresses;
 mod apache;
+mod checks;
 mod clients;
 mod console;
-mod data;
 mod dry_run;
 mod edits;
 mod files;
@@ -27,37 +26,33 @@ pub(crate) mod readiness;
 mod record;
 mod remedy;
 mod replacements;
-mod replicas;
-mod restart;
 mod revert;
-mod settings;
 mod summary;
 mod tasks;
 pub(crate) mod verification;
 mod watch;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_guard::{Memory, Store, activity, data};
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
 use kraft_bridge_observe::journal::{Journal, open_for_append};
 use kraft_bridge_plan::sequencer::{
-    self, Action, Check, Effect, Ending, Extent, Failure, Goal, Harm, Input, Launch, Next, Operation, Pace,
-    Position, Progress, Remedy, RevertOperation, RevertTask, Sequencer, Task,
+    self, Action, Check, Effect, Ending, Extent, Failure, Goal, Input, Launch, Next, Operation, Pace,
+    Position, Progress, Remedy, RevertOperation, Sequencer,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_site::process::Supervisor;
 use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, Verb};
-use kraft_bridge_terminal::{Output, error_message};
+use kraft_bridge_terminal::{Output, plain_text};
 
-use self::activity::SharedTracker;
 use self::console::{Console, Event};
 use self::findings::Findings;
 use self::parts::CaptureParts;
@@ -65,7 +60,6 @@ pub(crate) use self::preview::Preview;
 use self::record::Recorder;
 pub(crate) use self::remedy::pace_arguments;
 use self::revert::{Revert, RevertChanges};
-pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
 use self::watch::Watcher;
 
@@ -103,16 +97,10 @@ struct Driver<'a> {
     revert: Option<Revert<'a>>,
     /// A dry run prints no progress.
     is_dry_run: bool,
-    /// The code and path of the findings about clients that this run last reported.
-    reported_clients: Vec<(Code, String)>,
-    /// The nodes whose settings this run has read.
-    read_nodes: BTreeSet<NodeId>,
+    guards: Memory,
     capture: CaptureParts,
     /// The last check or action, if it failed.
     failed: Option<FailedAttempt>,
-    /// The activity of the clients; `None` until a step needs it.
-    tracker: Option<SharedTracker>,
-    has_stopped_clients: bool,
     watcher: Watcher,
 }
 
@@ -121,7 +109,7 @@ struct FailedAttempt {
     failure: Failure,
     /// The cause, if it is an error of the command and not of a step.
     error: Option<anyhow::Error>,
-    before: (Findings, Vec<(Code, String)>),
+    before: Findings,
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
@@ -136,7 +124,8 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     options.executor.save(plan)?;
     if sequencer.plans(Operation::CheckActivity) {
         let is_rolling_back = goal == Goal::RollBack && plan.manifest.method == Method::Online;
-        driver.track(is_rolling_back || sequencer.plans(Operation::RecordActivity))?;
+        let records = is_rolling_back || sequencer.plans(Operation::RecordActivity);
+        driver.with_context(|context| activity::begin(context, records))?;
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
@@ -184,7 +173,7 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     summary.sessions = sessions;
     summary.other_files = other_files;
     summary.deliverables = deliverables;
-    summary.has_stopped_clients = driver.has_stopped_clients;
+    summary.has_stopped_clients = driver.guards.has_stopped_clients;
     driver.console.print(&summary);
     Ok(summary.is_success())
 }
@@ -234,12 +223,9 @@ impl<'a> Driver<'a> {
             plan,
             goal,
             options,
-            reported_clients: Vec::new(),
-            read_nodes: BTreeSet::new(),
+            guards: Memory::default(),
             capture: CaptureParts::default(),
             failed: None,
-            tracker: None,
-            has_stopped_clients: false,
             watcher: Watcher::default(),
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
@@ -310,11 +296,12 @@ impl<'a> Driver<'a> {
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
                     }
                     Effect::CompareFollowers(followers) => {
-                        let result = data::checker(self.plan).and_then(|it| it.find_caught_up(&followers));
+                        let result =
+                            data::checker(self.plan).and_then(|checker| checker.find_caught_up(&followers));
                         input = Some(Input::Compared(result.map_err(|error| plain_text(&error))));
                     }
-                    Effect::Execute(action) => input = Some(self.attempt(|it| it.execute(action))),
-                    Effect::Check(check) => input = Some(self.attempt(|it| it.check(goal, check))),
+                    Effect::Execute(action) => input = Some(self.attempt(|driver| driver.execute(action))),
+                    Effect::Check(check) => input = Some(self.attempt(|driver| driver.check(check))),
                     Effect::Confirm(question) => {
                         let answer = self.console.confirm(question, self.options.is_confirmed)?;
                         input = Some(Input::Answered(answer));
@@ -334,7 +321,7 @@ impl<'a> Driver<'a> {
     /// Runs a check or an action.
     fn attempt(&mut self, run: impl FnOnce(&mut Self) -> anyhow::Result<Next>) -> Input {
         self.discard_failure();
-        let before = (self.console.findings.clone(), self.reported_clients.clone());
+        let before = self.console.findings.clone();
         let (next, error) = match run(self) {
             Ok(next) => (next, None),
             Err(error) => (Next::Fail(failure(&error)), Some(error)),
@@ -350,7 +337,7 @@ impl<'a> Driver<'a> {
     /// Drops the findings of a failed attempt, because the run continues.
     fn discard_failure(&mut self) {
         if let Some(failed) = self.failed.take() {
-            (self.console.findings, self.reported_clients) = failed.before;
+            self.console.findings = failed.before;
         }
     }
 
@@ -387,101 +374,32 @@ impl<'a> Driver<'a> {
         count_blockers(&findings) == 0
     }
 
-    /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.
-    fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Next> {
-        self.console.findings.save()?;
-        // A dry run continues after blockers, to report all of them.
-        let blockers = if self.is_dry_run {
-            None
-        } else {
-            self.console.findings.take_failure()
-        };
-        if let Err(error) = &result
-            && error.is::<verification::Diverged>()
-            && blockers.is_none()
-        {
-            return Ok(Next::Resync(failure(error)));
-        }
-        let failure = result.err().as_ref().map(failure).or(blockers);
-        Ok(failure.map_or(Next::Continue, Next::Retry))
-    }
-
-    /// Like [`Driver::conclude`], but has the sequencer stop the `harmful` brokers, which would do `harm`.
-    fn conclude_start(&mut self, harmful: Vec<NodeId>, harm: Harm) -> anyhow::Result<Next> {
-        let result = self.conclude(Ok(()));
-        if harmful.is_empty() || self.is_dry_run {
-            result
-        } else {
-            Ok(Next::Halt(harmful, harm))
-        }
-    }
-
-    fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Next> {
-        let result = match check {
-            Check::Programs(programs) => self.check_programs(&programs),
-            Check::Settings(restarts) if goal == Goal::Migrate => self
-                .compare_settings(goal, &restarts)
-                .and_then(|()| self.check_clients(|id| restarts.iter().any(|it| it.running.node == id))),
-            Check::Settings(restarts) => self.compare_settings(goal, &restarts),
-            Check::Retention(launches) => return self.check_retention(goal, &launches),
-            Check::Started(launches) => return self.check_started(goal, &launches),
-            Check::TopicConfigs { with_batches } => self.check_topic_configs(with_batches),
-            Check::Transactions(point) => self.note_transactions(point).map(drop),
-            Check::Activity(extent) => return self.check_activity(extent),
-            // This is no step, because a rollback can be abandoned only until its first step has finished.
-            Check::RecordReplicas(brokers) if goal == Goal::RollBack => self
-                .record_activity()
-                .and_then(|()| self.record_replicas(goal, &brokers)),
-            Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
-            Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
-            Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),
-            Check::Parity => self.check_topics().and_then(|()| self.verify(false)),
-            Check::Takeover if !self.plan.manifest.controller_behavior().has_shadow_copy => {
-                self.check_takeover()
-            }
-            Check::Takeover => {
-                clients::check_monitoring(self.plan, &mut self.console.findings);
-                Ok(())
-            }
-            Check::Capture => operations::check_capture(self.plan),
-            Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
-            Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),
-            Check::Unstarted => {
-                let task = match goal {
-                    Goal::UndoRevert => Task::Revert(RevertTask::CheckUndo),
-                    _ => Task::CheckUnstarted,
-                };
-                self.run_task(task, self.broker_ids())
-            }
-            Check::Edits => {
-                // An invalid plan is an error of the command, not of a step.
-                self.check_edits()?;
-                Ok(())
-            }
-        };
-        self.conclude(result)
-    }
-
     fn execute(&mut self, action: Action) -> anyhow::Result<Next> {
         if !action.is_check() {
             open_for_append(&self.plan.started())?;
         }
         let result = match action {
             Action::Stop(nodes) => self.stop(&nodes),
-            Action::Start(launches) => self
-                .keep_started_files(&launches)
-                .and_then(|()| self.set_revert_markers(&launches))
-                .and_then(|()| self.expose_clients())
-                .and_then(|()| self.start_watched(&launches)),
+            Action::Start(launches) => self.start(&launches),
             Action::Run(task, nodes) => self.run_task(task, nodes),
-            Action::Cluster(Operation::CheckTransactions(point)) => return self.check_transactions(point),
-            Action::Cluster(Operation::CheckActivity) => return self.check_activity(Extent::Final),
+            Action::Cluster(Operation::CheckTransactions(point)) => return self.order_starts(point),
+            Action::Cluster(Operation::CheckActivity) => return self.check(Check::Activity(Extent::Final)),
             Action::Cluster(operation) => self.operate(operation),
         };
-        Ok(match self.conclude(result)? {
+        Ok(match self.conclude(result.map(|()| Next::Continue))? {
             Next::Retry(failure) if !self.console.findings.remedies.is_empty() => Next::Fail(failure),
             other => other,
         })
+    }
+
+    fn start(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
+        self.keep_started_files(launches)?;
+        self.set_revert_markers(launches)?;
+        self.with_context(|context| {
+            activity::note_starts(context);
+            Ok(())
+        })?;
+        self.start_watched(launches)
     }
 
     fn stop(&mut self, nodes: &[NodeId]) -> anyhow::Result<()> {
@@ -492,7 +410,8 @@ impl<'a> Driver<'a> {
 
     fn operate_in_revert(&mut self, operation: RevertOperation) -> anyhow::Result<()> {
         if operation == RevertOperation::Verify {
-            self.list_segments(&files::revert_data(self.plan))?;
+            let directory = Store::new(self.plan).revert_data();
+            self.with_context(|context| data::list_segments(context, &directory))?;
         }
         let revert = in_revert(&mut self.revert)?;
         revert.operate(operation, &mut self.console)?;
@@ -574,9 +493,4 @@ impl<'a> Driver<'a> {
 
 fn failure(error: &anyhow::Error) -> Failure {
     Failure::Other(plain_text(error))
-}
-
-/// Returns an error's message without the colors of the reports that it quotes.
-fn plain_text(error: &anyhow::Error) -> String {
-    anstream::adapter::strip_str(&error_message(error)).to_string()
 }

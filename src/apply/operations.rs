@@ -8,6 +8,7 @@ use itertools::Itertools;
 use kraft_bridge_admin::{unregister_brokers, upgrade_features};
 use kraft_bridge_diagnostics::{Blocker, Finding, Severity};
 use kraft_bridge_files::atomic_file::{self, list_names};
+use kraft_bridge_guard::{Store, activity, clients, data};
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::Verdict;
@@ -20,7 +21,7 @@ use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
 use super::clients::{check_monitoring, zero_timeouts};
 use super::verification::verify;
-use super::{Driver, Findings, data, files};
+use super::{Driver, Findings, files};
 use crate::workflows::plan_check::check_plan;
 use crate::workflows::quorum::Quorum;
 use crate::{MigrationMethod, VerifyOptions, workflows};
@@ -36,11 +37,17 @@ impl Driver<'_> {
         match operation {
             Operation::VerifyMetadata => self.verify(false),
             Operation::VerifyData => self
-                .list_segments(&files::data(plan))
+                .with_context(|context| data::list_segments(context, &Store::new(plan).data()))
                 .and_then(|()| self.verify(true)),
-            Operation::CheckData => self.check_data(),
-            Operation::RecordActivity => self.record_activity(),
-            Operation::Preflight => preflight(plan, findings).and_then(|()| self.check_clients(|_| true)),
+            Operation::CheckData => self.guard(data::check_cluster).map(drop),
+            Operation::RecordActivity => {
+                let watch = self.options.watch;
+                self.with_context(|context| activity::record(context, watch))
+            }
+            Operation::Preflight => {
+                preflight(plan, findings)?;
+                self.guard(|context| clients::check(context, |_| true)).map(drop)
+            }
             Operation::CheckTarget => preflight(plan, findings),
             Operation::Capture => {
                 files::recreate(&files::offsets(plan))?;
@@ -136,14 +143,6 @@ pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the capture of an offline migration. If it was lost, returns ZooKeeper, which no node has written since.
-pub(super) fn captured(plan: &Plan) -> Source {
-    if !plan.capture().exists() {
-        return Source::for_plan(plan);
-    }
-    Source::for_plan_from(plan, plan.capture().to_string_lossy())
-}
-
 /// Checks that ZooKeeper still has the metadata of the capture of an offline migration.
 ///
 /// # Errors
@@ -161,7 +160,7 @@ pub(super) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
         return Ok(());
     }
     ensure!(
-        Source::for_plan(plan).read()?.cluster == captured(plan).read()?.cluster,
+        Source::for_plan(plan).read()?.cluster == Source::captured(plan).read()?.cluster,
         "ZooKeeper has changed since the capture, because a broker or a tool has written to it, and the \
          controllers lack those changes; roll back, then apply the plan again"
     );
@@ -193,14 +192,15 @@ fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
 ///
 /// Fails if a recording is invalid.
 pub(super) fn verify_inputs(plan: &Plan, with_data: bool) -> anyhow::Result<(Source, VerifyOptions)> {
+    let directory = Store::new(plan).data();
     let (source, offsets, has_offsets) = match plan.manifest.method {
-        Method::Online => (Source::for_plan(plan), None, data::has_online_offsets(plan)),
+        Method::Online => (Source::for_plan(plan), None, directory.offsets().exists()),
         Method::Offline => {
             let has_offsets = list_names(&files::offsets(plan)).is_ok_and(|names| !names.is_empty());
-            (captured(plan), Some(files::offsets(plan)), has_offsets)
+            (Source::captured(plan), Some(files::offsets(plan)), has_offsets)
         }
     };
-    let data_check = (with_data && has_offsets).then(|| data::options(plan, offsets, &files::data(plan)));
+    let data_check = (with_data && has_offsets).then(|| data::options(plan, offsets, &directory));
     let options = VerifyOptions {
         data_check: data_check.transpose()?,
         ..VerifyOptions::for_plan(plan)

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::anyhow;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, accept};
+use kraft_bridge_guard::settings::plan_file;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::sequencer::{Launch, Programs};
 use kraft_bridge_plan::{Method, Node, RunningConfig};
@@ -73,9 +74,10 @@ impl Driver<'_> {
         for (&launch, command) in required.iter().zip(&outputs) {
             let unknown = RunningConfig::default();
             let node = RunningNode::new(&self.plan.manifest, launch, &unknown);
-            findings.extend(
-                node.shortened_retention(&self.file(launch)?, command.as_deref().unwrap_or_default()),
-            );
+            findings.extend(node.shortened_retention(
+                &plan_file(self.plan, launch)?,
+                command.as_deref().unwrap_or_default(),
+            ));
         }
         findings.extend(not_checked(&launches, &outputs));
         accept(&mut findings, &self.plan.manifest.accepted);

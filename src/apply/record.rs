@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::{Finding, Notice};
-use kraft_bridge_migration::parity::{DataCheck, ParityReport};
+use kraft_bridge_guard::Store;
+use kraft_bridge_guard::data::DataResult;
+use kraft_bridge_migration::parity::ParityReport;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_observe::journal;
 use kraft_bridge_plan::document::Document;
@@ -12,11 +14,10 @@ use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::Timestamp;
 
 use super::{Findings, failure, files};
-use crate::report::migration::{DataResult, Evidence, MigrationReport, NodeSettings, Run, RunEnd};
+use crate::report::migration::{Evidence, MigrationReport, NodeSettings, Run, RunEnd};
 use crate::report::{ReportDocument, write_json, write_page};
 
 const PARITY: &str = "last-parity.json";
-const DATA: &str = "last-data-check.json";
 
 /// Returns the page of the migration report. Its JSON is beside it.
 pub(super) fn page(plan: &Plan) -> PathBuf {
@@ -30,47 +31,14 @@ pub(super) fn page(plan: &Plan) -> PathBuf {
 /// Fails if the plan cannot be written.
 pub(super) fn save_parity(plan: &Plan, report: &ParityReport) -> anyhow::Result<()> {
     if let Some(data) = &report.data {
-        save_data(plan, data, report.not_compared.clone(), report.notices.clone())?;
+        Store::new(plan).data_result().write(&DataResult {
+            time: wall(),
+            check: data.clone(),
+            gaps: report.not_compared.clone(),
+            notices: report.notices.clone(),
+        })?;
     }
     files::write_json(&plan.state().join(PARITY), &(wall(), report))
-}
-
-/// Keeps the result of a data check.
-///
-/// # Errors
-///
-/// Fails if the plan cannot be written.
-pub(super) fn save_data(
-    plan: &Plan,
-    data: &DataCheck,
-    gaps: Vec<Notice>,
-    notices: Vec<Notice>,
-) -> anyhow::Result<()> {
-    let result = DataResult {
-        time: wall(),
-        check: data.clone(),
-        gaps,
-        notices,
-    };
-    files::write_json(&plan.state().join(DATA), &result)
-}
-
-/// Returns the result of the last data check; `None` if there is none.
-///
-/// # Errors
-///
-/// Fails if its file is invalid.
-pub(super) fn last_data(plan: &Plan) -> anyhow::Result<Option<DataResult>> {
-    files::read_json(&plan.state().join(DATA))
-}
-
-/// Removes the result of an earlier data check, which must not stand for one that could not run.
-///
-/// # Errors
-///
-/// Fails if the plan cannot be written.
-pub(super) fn discard_data(plan: &Plan) -> anyhow::Result<()> {
-    Ok(files::remove(&plan.state().join(DATA))?)
 }
 
 /// The recorder of one run.
@@ -164,7 +132,7 @@ fn evidence(plan: &Plan, runs: Vec<Run>) -> anyhow::Result<Evidence> {
         settings: settings(plan, &timeline.launches)?,
         findings: findings.into_iter().map(Notice::from).collect(),
         parity: files::read_json(&plan.state().join(PARITY))?,
-        data: last_data(plan)?,
+        data: Store::new(plan).data_result().read()?,
         timeline,
         position,
         runs,

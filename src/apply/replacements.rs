@@ -67,7 +67,7 @@ impl<'a> Driver<'a> {
     }
 
     fn require_other_copies(&mut self, broker: NodeId) -> anyhow::Result<()> {
-        let lost = lost_partitions(&self.observe_partitions()?, broker);
+        let lost = lost_partitions(&self.observer.observe_partitions()?, broker);
         ensure!(
             self.note(Vec::from_iter(lost)),
             "broker {broker} has empty directories; see the error above"

@@ -8,16 +8,17 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Finding, count_blockers};
 use kraft_bridge_files::atomic_file;
-use kraft_bridge_node::task::{self, BLOCKED, Checked, NodeTask, Prepared, Request, Response};
+use kraft_bridge_guard::{Store, addresses, data};
+use kraft_bridge_node::task::{self, BLOCKED, Checked, NodeTask, Prepared, Request};
 use kraft_bridge_observe::journal::open_for_append;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Capture, Launch, ProcessReports, Task};
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_site::{Outputs, exchange};
+use kraft_bridge_site::{Outputs, exchange, outputs};
 
 use super::verification::require_cluster;
-use super::{BUILD, Driver, data, files, operations};
+use super::{BUILD, Driver, files, operations};
 
 impl<'a> Driver<'a> {
     /// Runs the task of a step on the nodes' hosts.
@@ -33,13 +34,15 @@ impl<'a> Driver<'a> {
                 let checked = self.send(nodes, |_| task::Check)?;
                 check_owners(&checked)?;
                 check_earlier_logs(plan, &checked)?;
-                self.check_addresses(&checked)?;
+                self.guard(|context| addresses::check(context, &checked))?;
                 store_samples(plan, &checked)?;
                 for (node, _) in checked.iter().filter(|it| !it.1.is_reverted) {
                     open_for_append(&files::unmarked(plan, node.id))?;
                 }
                 let segments = checked.into_iter().map(|(node, it)| (node, it.segments));
-                self.record_data(&data::listing(segments))
+                let running = data::listing(segments);
+                self.guard(|context| data::record_cluster(context, &running))
+                    .map(drop)
             }
             Task::Prepare => {
                 // The task only takes longer without the samples.
@@ -49,11 +52,12 @@ impl<'a> Driver<'a> {
                 let brokers = prepared
                     .into_iter()
                     .filter_map(|(node, it)| Some((node, it.broker?)));
-                data::store_stopped(&files::offsets(plan), &files::data(plan), brokers.collect())
+                data::store_stopped(&files::offsets(plan), &Store::new(plan).data(), brokers.collect())
             }
             Task::CheckPrepared => {
                 let segments = self.send(nodes, |_| task::CheckPrepared)?;
-                self.check_stopped_segments(segments)
+                self.guard(|context| data::check_stopped(context, segments))
+                    .map(drop)
             }
             Task::Join => {
                 self.install_nodes(&Vec::from_iter(
@@ -140,19 +144,12 @@ impl<'a> Driver<'a> {
             let extra = self.revert.iter().flat_map(|revert| revert.files(T::KIND, node));
             Request::new(BUILD, plan, task(node), node, part, extra.collect())
         };
-        let (mut outputs, mut problems) = (Vec::new(), Vec::new());
-        for (node, Response { result, notes, .. }) in exchange(&*self.site, plan, nodes, request)? {
-            self.console.findings.add(Some(node.id), notes.findings);
+        outputs(exchange(&*self.site, plan, nodes, request)?, |node, notes| {
+            self.console.findings.add(Some(node), notes.findings);
             if !notes.unconfirmed.is_empty() {
-                unconfirmed.insert(node.id, notes.unconfirmed);
+                unconfirmed.insert(node, notes.unconfirmed);
             }
-            match result {
-                Ok(output) => outputs.push((node, output)),
-                Err(problem) => problems.push((node, problem)),
-            }
-        }
-        ensure!(problems.is_empty(), describe(&problems));
-        Ok(outputs)
+        })
     }
 
     /// Looks for the processes of the nodes.
@@ -165,20 +162,6 @@ impl<'a> Driver<'a> {
         let found = found.context("cannot check whether a node that does not respond is running")?;
         Ok(found.into_iter().map(|(node, it)| (node.id, it.report)).collect())
     }
-}
-
-/// Lists the problems with their nodes. Several nodes can fail with the same message.
-fn describe(problems: &[(&Node, String)]) -> String {
-    let line = |group: &[(&Node, String)]| {
-        let nodes = group
-            .iter()
-            .map(|(it, _)| format!("node {} on {}", it.id, it.host));
-        format!("{}: {}", nodes.format(", "), group[0].1.trim_end())
-    };
-    problems
-        .chunk_by(|one, other| one.1 == other.1)
-        .map(line)
-        .join("\n")
 }
 
 /// Returns the capture that a task reads, after taking it if it must be current.

@@ -3,6 +3,7 @@
 use anyhow::{bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Code;
+use kraft_bridge_guard::data;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
 use kraft_bridge_migration::translate::ids;
@@ -12,7 +13,7 @@ use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan};
 
 use super::operations::verify_inputs;
-use super::{Findings, data, files, plain_text, record};
+use super::{Findings, files, plain_text, record};
 use crate::report::{ReportDocument, write_page};
 
 /// The reason why differences prove nothing if [`is_outdated`] is true.

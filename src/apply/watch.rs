@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_guard::settings::recorded_logs;
 use kraft_bridge_network::clock::{Clock, wall};
 use kraft_bridge_node::task::{FindProcess, Found, Logs, Request, WatchedStart};
 use kraft_bridge_plan::sequencer::{Launch, ProcessReports, Progress};
@@ -56,7 +57,7 @@ impl Driver<'_> {
             .filter(|_| !self.site.capabilities().reports_exits)
         {
             let records = [
-                self.recorded_logs(launch)?,
+                recorded_logs(self.plan, launch)?,
                 files::read_json(&last_logs(self.plan, launch.node))?,
             ];
             let log = if_exists(node_log(self.plan, self.node(launch.node)?).metadata())?;

@@ -9,6 +9,8 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_bridge_config::View;
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_guard::clients::ClientOptions;
+use kraft_bridge_guard::settings::process_settings;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_plan::generate::{DEFAULT_CONTROLLER_LOG_DIR, DEFAULT_METRICS, Options};
@@ -21,8 +23,7 @@ use kraft_bridge_terminal::Output;
 use super::Outcome;
 use super::container_args::ContainerArgs;
 use super::host_args::HostArgs;
-use crate::apply::process_settings;
-use crate::workflows::clients::ClientOptions;
+use crate::apply::BUILD;
 use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
 
 // The headings of the options that only `--help` shows.
@@ -218,7 +219,7 @@ impl Plan {
 fn refresh(request: &RefreshRequest, directory: &Path, out: &mut Output) -> anyhow::Result<Outcome> {
     let executor = ExecutorOptions::last_used(&kraft_bridge_plan::Plan::load_for_refresh(directory)?)?;
     let result = refresh_plan(request, directory, &mut |plan, nodes| {
-        process_settings(plan, nodes, &executor)
+        process_settings(BUILD, plan, nodes, &executor)
     })?;
     out.report_unmatched(&request.accepted, &result.report.findings);
     out.print(&result)?;

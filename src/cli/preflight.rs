@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
+use kraft_bridge_guard::clients::reassess;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::require_no_revert;
@@ -12,7 +13,6 @@ use kraft_bridge_terminal::Output;
 use super::Outcome;
 use super::plan_args::open_plan;
 use super::source::SourceArgs;
-use crate::workflows::clients::check_clients;
 use crate::workflows::plan_check::check_plan_with;
 use crate::{Acceptance, MigrationMethod, QuorumUri};
 
@@ -60,7 +60,7 @@ impl Preflight {
             require_no_revert(&plan.manifest, &kraft_bridge_observe::journal::read(&plan)?)?;
             let accepted = [&self.accept[..], &plan.manifest.accepted].concat();
             let mut report = check_plan_with(&plan, source, &self.accept)?;
-            report.add_clients(&plan, check_clients(&plan, |_| true)?, &accepted);
+            report.add_clients(&plan, reassess(&plan, |_| true)?, &accepted);
             out.report_unmatched(&self.accept, &report.findings);
             out.print_with(&report, &report.conclusion())?;
             return Ok(Outcome::from_success(report.is_clear()));

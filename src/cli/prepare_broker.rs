@@ -7,14 +7,13 @@ use clap::Args;
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_log_dir::SegmentSamples;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_node::prepare_broker::{
-    FormatCheck, PrepareMode, check_offsets, prepare_broker, undo_prepare,
-};
+use kraft_bridge_node::prepare_broker::{FormatCheck, PrepareMode, prepare_broker, undo_prepare};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::source::SourceArgs;
+use crate::workflows::check_offsets::check_offsets;
 
 /// Prepare a broker's log directories for KRaft mode.
 ///

@@ -4,8 +4,8 @@
 pub(crate) mod apache;
 pub(crate) mod assessment;
 pub(crate) mod capture;
+pub(crate) mod check_offsets;
 pub(crate) mod cleanup;
-pub(crate) mod clients;
 pub(crate) mod dump;
 pub(crate) mod offsets;
 pub(crate) mod plan;

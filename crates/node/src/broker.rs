@@ -19,10 +19,7 @@ pub(crate) fn broker_node(config: &KafkaConfig) -> BrokerNode {
 /// # Errors
 ///
 /// Fails if a directory or its lock file cannot be accessed.
-pub(crate) fn scan(
-    directories: &mut [LogDir],
-    will_write: bool,
-) -> anyhow::Result<(Vec<DirLock>, UserGuard)> {
+pub fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Result<(Vec<DirLock>, UserGuard)> {
     let owner = act_as_owner(&Vec::from_iter(directories.iter().map(|it| it.path.clone())))?;
     let locks = if will_write {
         lock(directories)?

@@ -10,3 +10,5 @@ pub mod prepare_broker;
 pub mod record_offsets;
 pub mod revert;
 pub mod task;
+
+pub use self::broker::scan;

@@ -121,6 +121,14 @@ impl Source {
         }
     }
 
+    /// Returns the capture of an offline migration. If it was lost, returns ZooKeeper, which no node has written since.
+    pub fn captured(plan: &Plan) -> Source {
+        if !plan.capture().exists() {
+            return Source::for_plan(plan);
+        }
+        Source::for_plan_from(plan, plan.capture().to_string_lossy())
+    }
+
     /// Reads and decodes the whole source.
     ///
     /// # Errors

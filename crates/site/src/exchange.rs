@@ -8,6 +8,7 @@ use kraft_bridge_files::private::write_transient;
 use kraft_bridge_node::task::{NodeTask, Notes, Request, Response};
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::Escaped;
 use kraft_bridge_terminal::error_message;
 
@@ -42,6 +43,41 @@ pub fn exchange<'a, T: NodeTask>(
     request: impl Fn(&Node) -> anyhow::Result<Request<T>>,
 ) -> anyhow::Result<Outputs<'a, Response<T::Output>>> {
     exchange_in(&files::tasks(plan), site, plan, nodes, request)
+}
+
+/// Returns the outputs of all nodes. Passes the notes of each node to `note`, even if its task has failed.
+///
+/// # Errors
+///
+/// Fails if the task has failed on any node.
+pub fn outputs<T>(
+    responses: Outputs<'_, Response<T>>,
+    mut note: impl FnMut(NodeId, Notes),
+) -> anyhow::Result<Outputs<'_, T>> {
+    let (mut outputs, mut problems) = (Vec::new(), Vec::new());
+    for (node, Response { result, notes, .. }) in responses {
+        note(node.id, notes);
+        match result {
+            Ok(output) => outputs.push((node, output)),
+            Err(problem) => problems.push((node, problem)),
+        }
+    }
+    ensure!(problems.is_empty(), describe(&problems));
+    Ok(outputs)
+}
+
+/// Lists the problems with their nodes. Several nodes can fail with the same message.
+fn describe(problems: &[(&Node, String)]) -> String {
+    let line = |group: &[(&Node, String)]| {
+        let nodes = group
+            .iter()
+            .map(|(it, _)| format!("node {} on {}", it.id, it.host));
+        format!("{}: {}", nodes.format(", "), group[0].1.trim_end())
+    };
+    problems
+        .chunk_by(|one, other| one.1 == other.1)
+        .map(line)
+        .join("\n")
 }
 
 /// Like [`exchange`], through a `directory` of its own, so that another task can run at the same time.

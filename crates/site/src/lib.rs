@@ -26,7 +26,7 @@ use kraft_bridge_plan::{Node, Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
-pub use self::exchange::{Exchange, Outputs, exchange, exchange_in};
+pub use self::exchange::{Exchange, Outputs, exchange, exchange_in, outputs};
 pub use self::local::local_hosts;
 pub use self::manual::{Instruct, Instruction};
 pub use self::options::ExecutorOptions;

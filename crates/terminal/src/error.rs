@@ -16,6 +16,11 @@ pub fn error_message(error: &anyhow::Error) -> String {
     message
 }
 
+/// Like [`error_message`], without the colors of the reports that the error quotes.
+pub fn plain_text(error: &anyhow::Error) -> String {
+    anstream::adapter::strip_str(&error_message(error)).to_string()
+}
+
 /// Lays out an error. Where text is wrapped, the fix in `problem; fix` gets a line of its own; in a file or a
 /// pipe, the message stays whole.
 pub(super) fn render(error: &anyhow::Error, terminal: Terminal) -> String {

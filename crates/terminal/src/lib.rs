@@ -20,7 +20,7 @@ use kraft_bridge_diagnostics::{Acceptance, Finding};
 use serde::Serialize;
 
 pub use self::diagnostic::{Diagnostic, Level};
-pub use self::error::error_message;
+pub use self::error::{error_message, plain_text};
 pub use self::findings::{FindingsText, needs_review};
 pub use self::table::Column;
 pub use self::terminal::Terminal;

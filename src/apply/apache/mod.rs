@@ -14,6 +14,7 @@ use anyhow::{Context, bail};
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_guard::{Store, data};
 use kraft_bridge_health::Phase;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::online::control_requests::{broker_probes, probe_error_code};
@@ -46,13 +47,12 @@ impl Driver<'_> {
     pub(super) fn record_adopted_data(&mut self, sequencer: &Sequencer) -> anyhow::Result<()> {
         let is_migrating = sequencer.plans(Operation::VerifyCopy) && !sequencer.plans(Operation::Preflight);
         if self.is_dry_run
-            || files::data(self.plan).exists()
+            || Store::new(self.plan).data().path().exists()
             || !(is_migrating || sequencer.plans(Operation::CheckRelease))
         {
             return Ok(());
         }
-        let segments = self.read_segments(&self.broker_ids())?;
-        self.record_data(&segments)
+        self.guard(data::record_adopted_cluster).map(drop)
     }
 
     /// Checks what the controllers would not check before their takeover, and captures ZooKeeper.

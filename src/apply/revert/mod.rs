@@ -18,7 +18,8 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_files::atomic_file::{self, sync_parent};
-use kraft_bridge_guard::data::{check_reverted, reverted_topics};
+use kraft_bridge_guard::Store;
+use kraft_bridge_guard::data::{self, check_reverted, reverted_topics};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_node::revert::{CommittedMetadata, MetadataExport, export_file, receipt_file};
@@ -34,7 +35,7 @@ use kraft_bridge_terminal::Terminal;
 use serde::Serialize;
 
 use super::console::Console;
-use super::{Driver, data, files, in_revert, interrupt};
+use super::{Driver, files, in_revert, interrupt};
 use crate::workflows::revert::{MetadataOutput, MetadataRevert, Mode, TreeSummary, revert_metadata};
 
 const ZOOKEEPER_TIMEOUT: Duration = Duration::from_mins(1);
@@ -136,7 +137,8 @@ impl<'a> Revert<'a> {
             RevertOperation::Verify => {
                 let directory = exports(self.plan, true);
                 let metadata = CommittedMetadata::load(&directory)?;
-                let options = data::options(self.plan, Some(directory), &files::revert_data(self.plan))?;
+                let options =
+                    data::options(self.plan, Some(directory), &Store::new(self.plan).revert_data())?;
                 let mut findings = check_reverted(&metadata.cluster_id, metadata.image(), &options)?;
                 if !self.plan.manifest.removed_brokers.is_empty() {
                     removed::allow_missing_offsets(&mut findings);
@@ -231,7 +233,7 @@ impl<'a> Driver<'a> {
             }
             RevertTask::CheckFinal => {
                 let brokers = self.send(nodes, |it| task::CheckFinal(input(it)))?;
-                data::store_stopped(directory, &files::revert_data(plan), brokers)
+                data::store_stopped(directory, &Store::new(plan).revert_data(), brokers)
             }
             RevertTask::CheckStopped => {
                 stamps::compare(directory, &self.send(nodes, |it| task::CheckStopped(input(it)))?)

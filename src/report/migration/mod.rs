@@ -13,6 +13,7 @@ use std::fmt;
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Notice};
+use kraft_bridge_guard::data::DataResult;
 use kraft_bridge_migration::parity::{DataCheck, ParityReport, SCHEMA_VERSION};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_plan::sequencer::{Goal, Milestone, Outage, Position, Timeline};
@@ -34,16 +35,6 @@ const NEVER_CHECKED: [&str; 4] = [
     "Errors, latency and results inside the applications.",
     "Monitoring, alerts and other tools outside the cluster.",
 ];
-
-/// The saved result of a data check.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct DataResult {
-    pub(crate) time: Timestamp,
-    pub(crate) check: DataCheck,
-    /// The items that could not be compared.
-    pub(crate) gaps: Vec<Notice>,
-    pub(crate) notices: Vec<Notice>,
-}
 
 /// The inputs of a report.
 pub(crate) struct Evidence {

@@ -19,6 +19,7 @@ use kraft_bridge_config::{
     ClientConfig, ConfigError, OperatorFiles, Properties, View, has_zookeeper_credentials,
 };
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_guard::clients::{ClientOptions, Clients};
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -40,7 +41,6 @@ pub(crate) use self::hosts::HostOptions;
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
 pub(crate) use self::write::save_accepted;
-use super::clients::{ClientOptions, Clients};
 use super::plan_check::check_plan_with;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.

@@ -8,10 +8,10 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Acceptance, Severity};
 use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, sync_directory, write_new};
 use kraft_bridge_files::private::create_directory;
+use kraft_bridge_guard::clients::Clients;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
 use super::{NewPlan, PlanRequest};
-use crate::workflows::clients::Clients;
 
 pub(super) const ALERTS: &str = "alerts.yml";
 pub(super) const RUNBOOK: &str = "runbook.md";

@@ -1,13 +1,15 @@
 //! The clients that a check waits for, and its findings.
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers, downgrade_blockers};
 use kraft_bridge_plan::Stage;
+use kraft_bridge_plan::sequencer::{Goal, Next};
 use kraft_bridge_protocol::text::{counted, short_list, span};
 
 use super::client::Client;
 use super::signal::Signal;
 use super::{Extent, RECOVERY_MS, Tracker};
+use crate::{Expected, Origin, Verdict};
 
 /// The location of the findings about several clients.
 const CLIENTS: &str = "clients";
@@ -17,6 +19,8 @@ const MANY: usize = 4;
 const BRIEF_LIMIT_MS: i64 = 120_000;
 /// The longest silence that the last check of a migration waits for.
 const LIMIT_MS: i64 = 600_000;
+const ROLLBACK_FIX: &str =
+    "check this application, and restart it if it has failed. A Connect task needs that";
 
 /// The steady topics, or the steady groups.
 struct Population<'a> {
@@ -49,6 +53,52 @@ impl<'a> Population<'a> {
 }
 
 impl Tracker {
+    /// Notes the brokers that a migration has started in their latest KRaft-mode stage.
+    pub(crate) fn note_starts(&mut self, expected: Expected<'_>) {
+        if expected.goal != Goal::Migrate {
+            return;
+        }
+        let position = expected.position;
+        let brokers = || expected.manifest.brokers().map(|node| node.id);
+        let latest = brokers()
+            .filter_map(|id| position.running.get(&id))
+            .filter(|launch| matches!(launch.stage, Stage::Kraft | Stage::Final))
+            .max_set_by_key(|launch| launch.stage);
+        if !position.handed_over.is_empty() {
+            self.expose_hand_over(brokers().filter(|id| position.handed_over.contains(id)).collect());
+        } else if let Some(first) = latest.first() {
+            self.expose(first.stage, latest.iter().map(|launch| launch.node).collect());
+        }
+    }
+
+    /// Begins a check of the brokers that the run has restarted.
+    pub(crate) fn prepare_check(&mut self, expected: Expected<'_>) {
+        self.note_starts(expected);
+        if expected.goal == Goal::RollBack {
+            self.end_rollback(expected.manifest.brokers().map(|node| node.id).collect());
+        }
+        self.begin_check(&expected.manifest.accepted);
+    }
+
+    /// Judges the clients. A migration pauses if one has stopped, and a rollback only reports it.
+    pub(crate) fn verdict(&self, expected: Expected<'_>, extent: Extent) -> Verdict {
+        let mut findings = self.stops(&expected.manifest.accepted);
+        if expected.goal == Goal::RollBack {
+            downgrade_blockers(&mut findings);
+            findings
+                .iter_mut()
+                .for_each(|finding| finding.fix = ROLLBACK_FIX.into());
+        }
+        if extent == Extent::Final && count_blockers(&findings) == 0 {
+            findings.extend(self.summary());
+        }
+        let mut verdict = expected.verdict(Origin::Check("activity".to_owned()), findings);
+        if verdict.next != Next::Continue {
+            verdict.next = Next::Pause;
+        }
+        verdict
+    }
+
     /// Returns the reason why the current check needs more samples; `None` if it has a result.
     pub fn pending(&self, extent: Extent, accepted: &[Acceptance]) -> Option<String> {
         let clients = self.clients();
@@ -76,11 +126,15 @@ impl Tracker {
             (extent == Extent::Final || !it.is_accepted(accepted))
                 && it.is_pending(extent, self.run.check_ms, limit_ms)
         });
-        let is_decided =
-            count_blockers(&self.stops(accepted)) > 0 || self.run.check_ms >= limit_ms + RECOVERY_MS;
+        let is_decided = self.has_stopped_clients(accepted) || self.run.check_ms >= limit_ms + RECOVERY_MS;
         names(awaited)
             .filter(|_| !is_decided)
             .map(|names| format!("no client activity yet: {names}"))
+    }
+
+    /// Returns true if a client has stopped, and the operator has not accepted that.
+    pub(crate) fn has_stopped_clients(&self, accepted: &[Acceptance]) -> bool {
+        count_blockers(&self.stops(accepted)) > 0
     }
 
     /// Returns the clients that have stopped, with the acceptances applied.

@@ -8,6 +8,7 @@
 //! a high watermark or a committed offset that no longer moves. A [`Tracker`] receives samples during the whole run.
 //! It reports a blocker if traffic ends when a restarted broker takes it over, or if most traffic ends.
 
+mod check;
 mod client;
 mod history;
 mod judge;
@@ -25,6 +26,8 @@ use kraft_bridge_plan::sequencer::Extent;
 use kraft_bridge_protocol::{NodeId, Offset, PartitionId};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::check::SharedTracker;
+pub use self::check::{begin, check, note_starts, record};
 pub use self::history::History;
 pub use self::read::Sampler;
 pub use self::tracker::Tracker;

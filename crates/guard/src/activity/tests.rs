@@ -1,7 +1,10 @@
 use kraft_bridge_diagnostics::{Acceptance, Code, Severity};
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Goal, Next};
 use kraft_bridge_protocol::Timestamp;
 
 use super::*;
+use crate::verdict::tests::Run;
 
 /// The second at which broker 0 has restarted. It leads partition 0 of each topic, and broker 1 partition 1.
 const CHANGE: i64 = 3_600;
@@ -369,4 +372,16 @@ fn success_before_the_hand_over_does_not_count() {
         cluster.check(Extent::Final).0,
         Cluster::new(stopped).start().check(Extent::Final).0
     );
+}
+
+#[test]
+fn rollback_continues_but_knows_that_a_client_has_stopped() {
+    let (run, mut cluster) = (Run::new(Method::Online), Cluster::new(stopped).start());
+    cluster.check(Extent::Exposed);
+
+    let [migration, rollback] = [Goal::Migrate, Goal::RollBack]
+        .map(|goal| cluster.tracker.verdict(run.expected(goal), Extent::Final));
+
+    assert_eq!([migration.next, rollback.next], [Next::Pause, Next::Continue]);
+    assert!(cluster.tracker.has_stopped_clients(&[]));
 }

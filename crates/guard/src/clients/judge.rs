@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_config::Properties;
-use kraft_bridge_diagnostics::{Code, Finding, name_brokers};
+use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers, name_brokers};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::span;
 
 use super::evidence::Broker;
 use super::{Evidence, PATH, failures, versions};
+use crate::{Expected, Origin, Verdict};
 
 /// The uptime below which the counters can miss a daily job.
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -21,6 +22,17 @@ pub struct Assessment {
     pub findings: Vec<Finding>,
     /// The uptime that the counters cover; `None` unless all brokers were checked.
     pub uptime: Option<String>,
+}
+
+/// Judges an assessment during a migration.
+pub(crate) fn verdict(expected: Expected<'_>, assessment: Assessment) -> Verdict {
+    let mut findings = expected.accept(assessment.findings);
+    // A client must not keep a stopped broker down. A rolling restart is blocked before its next stop.
+    let mut brokers = expected.manifest.brokers();
+    if brokers.any(|node| expected.position.down.contains(&node.id)) {
+        downgrade_blockers(&mut findings);
+    }
+    expected.verdict(Origin::Counters(PATH), findings)
 }
 
 /// Reports the clients that will fail. `files` are the brokers' original configurations.

@@ -5,22 +5,28 @@
 //!                            request log ┴─▶ Evidence ─assess─▶ findings
 //! ```
 
+mod check;
 mod evidence;
 mod failures;
 mod formats;
-mod judge;
+mod jmx;
+pub(crate) mod judge;
 mod metrics;
+mod read;
 mod request_log;
+mod source;
 mod table;
 #[cfg(test)]
 mod tests;
 mod versions;
 
+pub use check::check;
 pub use evidence::Evidence;
 pub use failures::topic_findings;
 pub use formats::FormatError;
 pub use judge::{Assessment, assess};
 pub use metrics::{MBEANS, Metrics};
+pub use read::{ClientOptions, Clients, reassess};
 pub use table::{FAILURES, Failure, REMOVED, Removed, Sign};
 
 /// The location of the findings.

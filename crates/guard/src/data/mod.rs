@@ -14,24 +14,28 @@
 //! from the running brokers (`online`).
 //!
 //! `replicas` covers the offsets of the followers, `segments` the files of every replica, and `remote` tiered storage.
-//! `restart` compares one broker before and after a restart, and `judge` decides which differences stop a run.
+//! `restart` compares one broker before and after a restart, and `judge` decides which differences stop a run. A run calls
+//! `check` around each restart, and `steps` for the whole cluster.
 
 pub(crate) mod baseline;
+mod check;
 mod compare;
 pub(crate) mod fetch;
 mod followers;
 mod groups;
-mod judge;
+pub(crate) mod judge;
 pub(crate) mod live;
 mod online;
 mod partitions;
 mod purged;
+mod read;
 mod recording;
 mod remote;
 mod replicas;
 mod restart;
 mod revert;
 mod segments;
+mod steps;
 #[cfg(test)]
 mod tests;
 
@@ -42,9 +46,10 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 pub use baseline::{Baseline, PartitionBaseline};
+pub use check::{check_log_starts, check_replicas, record_replicas};
 use compare::Comparison;
 use itertools::Itertools;
-pub use judge::Expected;
+pub use judge::findings;
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_diagnostics::{Acceptance, Code};
@@ -55,12 +60,18 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use online::OnlineRecording;
+pub use online::OnlineRecording;
+pub use read::{checker, listing};
 use recording::Recordings;
 pub use restart::record::{BrokerRecord, ReplicaRecord};
 pub use restart::{ReplicaChanges, Restart};
 pub use revert::{check_reverted, reverted_topics};
 pub use segments::{Listing, Listings};
+pub(crate) use steps::record_purges;
+pub use steps::{
+    DataResult, check_cluster, check_stopped, list_segments, options, record_adopted_cluster, record_cluster,
+    store_stopped,
+};
 
 /// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);

@@ -3,11 +3,23 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_health::{BrokerLogs, PartitionHealth, ReplicaLog};
+use kraft_bridge_health::{BrokerLogs, PartitionHealth, ReplicaLog, TRANSACTIONS_TOPIC};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::restart::{Precedence, RestartPoint, replica_precedences, start_order};
+use kraft_bridge_plan::sequencer::Next;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::plain_text;
+
+use crate::{Expected, Origin, Verdict};
+
+/// The codes of the check before a rolling restart.
+const ROLLING_CODES: &[Code] = &[
+    Code::TransactionInProgress,
+    Code::TransactionalProducerIdle,
+    Code::HangingTransaction,
+    Code::TransactionsNotChecked,
+];
 
 /// The inputs of the check.
 #[derive(Debug)]
@@ -29,6 +41,32 @@ pub struct RestartAssessment {
     pub findings: Vec<Finding>,
     /// The batches in which the brokers must start; `None` to keep the order.
     pub order: Option<Vec<Vec<NodeId>>>,
+}
+
+/// Fails if a risk is not accepted, and otherwise continues with the order of the starts.
+pub(crate) fn verdict(expected: Expected<'_>, point: RestartPoint, assessment: RestartAssessment) -> Verdict {
+    let origin = match point {
+        RestartPoint::Rolling => Origin::Repeated(ROLLING_CODES),
+        _ => Origin::Step,
+    };
+    let order = Verdict {
+        findings: Vec::new(),
+        next: assessment.order.map_or(Next::Continue, Next::Reorder),
+    };
+    expected.verdict(origin, assessment.findings).and(order)
+}
+
+/// Returns the verdict at `point` if the partitions are unknown because of `error`.
+pub fn unknown(expected: Expected<'_>, point: RestartPoint, error: &anyhow::Error) -> Verdict {
+    let assessment = RestartAssessment {
+        findings: vec![not_checked(error)],
+        order: None,
+    };
+    verdict(expected, point, assessment)
+}
+
+pub(super) fn not_checked(error: &anyhow::Error) -> Finding {
+    Code::TransactionsNotChecked.at(TRANSACTIONS_TOPIC, plain_text(error))
 }
 
 impl RestartCheck<'_> {

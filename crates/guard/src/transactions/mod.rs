@@ -10,15 +10,17 @@
 //!
 //! A transaction that begins while the brokers start is safe. It has no records in a partition until that has a leader.
 
-mod judge;
+mod check;
+mod hanging;
+pub(crate) mod judge;
 mod markers;
 mod read;
 #[cfg(test)]
 mod tests;
 mod unreplicated;
 
-pub use self::judge::{RestartAssessment, RestartCheck};
+pub use self::check::check;
+pub(crate) use self::hanging::OpenTransactions;
+pub use self::judge::{RestartAssessment, RestartCheck, unknown};
 pub use self::markers::SKIPS_MARKERS_SINCE;
 pub(crate) use self::markers::hanging_problem;
-pub(crate) use self::read::OpenTransactions;
-pub use self::read::find_hanging;

@@ -5,11 +5,13 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::restart::RestartPoint::{
     self, OfflineStart, OfflineStop, RevertStart, RevertStop, Rolling, UndoStart,
 };
+use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::sequencer::testing::manifest;
 use kraft_bridge_plan::{Manifest, Method};
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
 use super::*;
+use crate::verdict::tests::Run;
 
 const COORDINATOR: &str = "__transaction_state-0";
 const PRODUCER: ProducerId = ProducerId(7);
@@ -170,4 +172,19 @@ fn revert_without_a_safe_order_is_blocked_before_the_outage() {
     assert_eq!(lost_leader.assess(RevertStop), "revert-no-start-order");
     lost_leader.broker(2).replicas.clear();
     assert_eq!(lost_leader.assess(RevertStop), "");
+}
+
+#[test]
+fn unreadable_transactions_block_until_accepted() {
+    let error = anyhow::anyhow!("connection refused").context("cannot read the partitions");
+    let mut run = Run::new(Method::Online);
+    let verdict = unknown(run.expected(Goal::Migrate), Rolling, &error);
+    assert!(verdict.is_blocked());
+    assert!(verdict.findings[0].1[0].problem.contains("connection refused"));
+
+    run.manifest
+        .accepted
+        .push("transactions-not-checked".parse().unwrap());
+
+    assert!(!unknown(run.expected(Goal::Migrate), Rolling, &error).is_blocked());
 }

@@ -1,7 +1,6 @@
 //! Prepares a broker's log directories for KRaft mode.
 
 mod phase;
-mod restored;
 mod text;
 mod voter;
 
@@ -31,7 +30,6 @@ use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use serde::Serialize;
 
 use self::phase::Phase;
-pub use self::restored::check_offsets;
 use super::broker::{broker_node, scan};
 
 /// The purpose of a call of [`prepare_broker`].
@@ -242,7 +240,11 @@ fn require_stopped(directories: &[LogDir]) -> anyhow::Result<()> {
 }
 
 /// Returns a broker's configuration, and its directories unscanned.
-fn load(file: &Path) -> anyhow::Result<(KafkaConfig, Vec<LogDir>)> {
+///
+/// # Errors
+///
+/// Fails unless the file is valid for a broker in KRaft mode.
+pub fn load(file: &Path) -> anyhow::Result<(KafkaConfig, Vec<LogDir>)> {
     let config = KafkaConfig::load(file)?;
     OnlineMigrationConfig::require_disabled(&config)?;
     ensure!(

@@ -28,7 +28,7 @@ use std::time::Duration;
 use anyhow::Context;
 use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::{ClientConfig, Properties, zookeeper_credentials};
-use kraft_bridge_health::{Phase, StaticConfig};
+use kraft_bridge_health::{ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -220,6 +220,23 @@ impl Observer {
         }
         self.image = metadata.image.filter(|_| is_in_log);
         seen
+    }
+
+    /// Returns the brokers and the partitions. Observes the cluster again if an observation falls into an election.
+    ///
+    /// # Errors
+    ///
+    /// Fails if five observations lack the partitions.
+    pub fn observe_partitions(&mut self) -> anyhow::Result<ClusterHealth> {
+        let mut problems = Vec::new();
+        for _ in 0..5 {
+            let observation = self.observe(Scope::Partitions);
+            match observation.health {
+                Some(health) if health.partitions.is_some() => return Ok(health),
+                _ => problems = observation.problems,
+            }
+        }
+        anyhow::bail!("cannot read the partitions: {}", problems.join("; "))
     }
 
     /// Returns the dynamic configs that applied to `broker` at the last observation, including the cluster's defaults

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_guard::clients::{ClientOptions, Clients};
 use kraft_bridge_health::Phase;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_observe::cluster::RunningConfigs;
@@ -28,7 +29,6 @@ use self::read::{Reader, Seen};
 use self::summary::Refreshed;
 use super::hosts::{HostOptions, HostRefresh};
 use super::{changes, containers, load_files};
-use crate::workflows::clients::{ClientOptions, Clients};
 use crate::workflows::plan_check::check_plan_with;
 
 /// The inputs of [`refresh_plan`]. Each field is an option of `plan`.

@@ -11,10 +11,10 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{ElectLeadersRequest, ErrorCode, TopicPartitions};
 use kraft_bridge_protocol::text::short_list;
 
-use super::SETTLE_TIMEOUT;
 use crate::data::baseline::TopicPartition;
 use crate::data::fetch::{Fetcher, Results, by_partition, by_topic, checked, locate};
 use crate::data::live::{FetchError, Fetched, get};
+use crate::data::read::SETTLE_TIMEOUT;
 use crate::data::replicas::name;
 use crate::data::{DataChecker, RETRY_INTERVAL};
 

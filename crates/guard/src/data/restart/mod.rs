@@ -1,29 +1,21 @@
-//! The data check of a restart: records a broker's replicas before its stop, and compares them after its start.
+//! The differences between a broker's replicas before its stop and after its start.
 
 mod elect;
 pub(super) mod record;
 mod repair;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem;
-use std::time::Duration;
 
-use anyhow::ensure;
 use kraft_bridge_diagnostics::Finding;
-use kraft_bridge_network::clock::{Clock, pause, wall};
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp};
 
 use self::elect::Leaderships;
 use self::record::{BrokerRecord, Replica, ReplicaRecord};
+use super::Listing;
 use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule, restart_findings};
-use super::fetch::{Fetcher, locate};
 use super::live::{FetchError, LiveCluster, get};
 use super::replicas::name;
-use super::{DataChecker, Listing, RETRY_INTERVAL};
-
-/// The time for which failed requests are repeated, because leaders change and brokers load their replicas.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The brokers that stop or have started.
 pub struct Restart<'a> {
@@ -36,6 +28,7 @@ pub struct Restart<'a> {
 }
 
 /// The differences between brokers that have started and their records.
+#[derive(Default)]
 pub struct ReplicaChanges {
     /// The losses that the other replicas would adopt while these brokers run.
     pub spreading: BTreeMap<NodeId, Vec<Finding>>,
@@ -47,109 +40,22 @@ pub struct ReplicaChanges {
 
 /// The result of one attempt.
 #[derive(Default)]
-pub(super) struct Outcome {
+pub(crate) struct Outcome {
     pub(super) found: Vec<(TopicPartition, Observation)>,
     pub(super) records: BTreeMap<NodeId, BrokerRecord>,
-    spreading: BTreeMap<NodeId, Vec<Finding>>,
+    pub(super) spreading: BTreeMap<NodeId, Vec<Finding>>,
     pub(super) leaderships: Leaderships,
     /// The leaders and the log start offsets to restore.
     forgotten: BTreeMap<TopicPartition, (NodeId, Offset)>,
 }
 
-impl DataChecker {
-    /// Returns the records of brokers that are about to stop. The findings include the followers whose loss would spread
-    /// if they became leaders.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds.
-    pub fn record_replicas(
-        mut self,
-        restart: &Restart<'_>,
-    ) -> anyhow::Result<(BTreeMap<NodeId, BrokerRecord>, Vec<Finding>)> {
-        let purged = mem::take(&mut self.plan.purged);
-        let outcome = self.settle(restart, |fetcher, live| {
-            fetcher.add_offsets(live, |live, key| {
-                get(&live.partitions, key).map_or(LeaderEpoch(-1), |it| it.leader_epoch)
-            });
-            fetcher.add_retained(live, true);
-            restart.record(live, &purged)
-        })?;
-        Ok((outcome.records, restart_findings(outcome.found)))
-    }
-
-    /// Compares brokers that have started with their records. If it `may_repair`, restores lost log start offsets.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds.
-    pub fn compare_replicas(
-        mut self,
-        restart: &Restart<'_>,
-        may_repair: bool,
-    ) -> anyhow::Result<ReplicaChanges> {
-        let mut restored = Vec::new();
-        let outcome = self.settle(restart, |fetcher, live| {
-            fetcher.add_offsets(live, |_, key| restart.recorded_epoch(key));
-            fetcher.add_retained(live, false);
-            let mut outcome = restart.compare(live);
-            if may_repair {
-                restored.extend(fetcher.restore_starts(&mut outcome));
-            }
-            outcome
-        })?;
-        Ok(ReplicaChanges {
-            spreading: outcome.spreading,
-            leaderships: outcome.leaderships,
-            findings: restart_findings(outcome.found.into_iter().chain(restored)),
-        })
-    }
-
-    /// Runs `attempt` on the partitions of the brokers until its requests succeed. A difference must appear twice,
-    /// because a client can change a topic between two requests.
-    fn settle(
-        &mut self,
-        restart: &Restart<'_>,
-        mut attempt: impl FnMut(&mut Fetcher<'_>, &mut LiveCluster) -> Outcome,
-    ) -> anyhow::Result<Outcome> {
-        let (clock, mut is_first) = (Clock::start(), true);
-        let had_replicas = restart.records.values().any(|it| !it.is_empty());
-        loop {
-            let result = locate(&mut self.client, &self.bootstrap).and_then(|(mut fetcher, mut live)| {
-                // A new controller in ZooKeeper mode sends the brokers before the partitions.
-                ensure!(
-                    !had_replicas || !live.partitions.is_empty(),
-                    "the brokers report no partitions"
-                );
-                live.partitions.retain(|_, it| {
-                    it.iter()
-                        .flat_map(|it| &it.replicas)
-                        .any(|id| restart.brokers.contains(id))
-                });
-                Ok(attempt(&mut fetcher, &mut live))
-            });
-            let is_clean = result
-                .as_ref()
-                .is_ok_and(|it| it.found.is_empty() && it.spreading.is_empty());
-            let is_loading = result.as_ref().map_or(had_replicas, |outcome| {
-                outcome.found.iter().any(|(_, it)| it.rule == Rule::Unreadable)
-            });
-            let is_unconfirmed = mem::take(&mut is_first) && !is_clean;
-            if !is_unconfirmed && (!is_loading || clock.elapsed() >= SETTLE_TIMEOUT) {
-                return result;
-            }
-            pause(RETRY_INTERVAL);
-        }
-    }
-}
-
 impl Restart<'_> {
-    pub(super) fn record(&self, live: &LiveCluster, purged: &BTreeSet<String>) -> Outcome {
+    pub(crate) fn record(&self, live: &LiveCluster, purged: &BTreeSet<String>, now: Timestamp) -> Outcome {
         let mut outcome = Outcome::default();
         outcome
             .records
             .extend(self.brokers.iter().map(|&id| (id, BrokerRecord::new())));
-        for replica in self.replicas(live) {
+        for replica in self.replicas(live, now) {
             let (key, earlier) = (replica.key, self.recorded(&replica));
             let record = replica
                 .record(earlier, purged)
@@ -186,9 +92,9 @@ impl Restart<'_> {
         }
     }
 
-    pub(super) fn compare(&self, live: &LiveCluster) -> Outcome {
+    pub(crate) fn compare(&self, live: &LiveCluster, now: Timestamp) -> Outcome {
         let mut outcome = Outcome::default();
-        for replica in self.replicas(live) {
+        for replica in self.replicas(live, now) {
             let Some(before) = self.recorded(&replica) else {
                 continue;
             };
@@ -222,8 +128,7 @@ impl Restart<'_> {
         outcome
     }
 
-    fn replicas<'a>(&'a self, live: &'a LiveCluster) -> impl Iterator<Item = Replica<'a>> {
-        let now = wall();
+    fn replicas<'a>(&'a self, live: &'a LiveCluster, now: Timestamp) -> impl Iterator<Item = Replica<'a>> {
         self.brokers.iter().flat_map(move |&broker| {
             let listing = self.listing.brokers.get(&broker);
             live.hosted_by(broker).map(move |key| Replica {
@@ -242,7 +147,7 @@ impl Restart<'_> {
         before.filter(|before| !replica.is_recreated(before))
     }
 
-    fn recorded_epoch(&self, key: &TopicPartition) -> LeaderEpoch {
+    pub(super) fn recorded_epoch(&self, key: &TopicPartition) -> LeaderEpoch {
         let name = name(key);
         let records = self
             .brokers
@@ -253,6 +158,18 @@ impl Restart<'_> {
 }
 
 impl Outcome {
+    pub(crate) fn into_recording(self) -> (BTreeMap<NodeId, BrokerRecord>, Vec<Finding>) {
+        (self.records, restart_findings(self.found))
+    }
+
+    pub(crate) fn into_changes(self) -> ReplicaChanges {
+        ReplicaChanges {
+            spreading: self.spreading,
+            findings: restart_findings(self.found),
+            leaderships: self.leaderships,
+        }
+    }
+
     fn add_gap(&mut self, replica: &Replica<'_>, verb: &str, error: &FetchError) {
         let Replica {
             broker, key, live, ..

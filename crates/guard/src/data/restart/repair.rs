@@ -16,7 +16,10 @@ const TIMEOUT_MS: i32 = 5_000;
 
 impl Fetcher<'_> {
     /// Deletes the records that have returned. Returns the repairs, and adds the failures to `outcome`.
-    pub(super) fn restore_starts(&mut self, outcome: &mut Outcome) -> Vec<(TopicPartition, Observation)> {
+    pub(in crate::data) fn restore_starts(
+        &mut self,
+        outcome: &mut Outcome,
+    ) -> Vec<(TopicPartition, Observation)> {
         let forgotten = &outcome.forgotten;
         let leaders = forgotten.iter().map(|(key, (leader, _))| (*leader, key));
         let results = self.in_batches(leaders, |fetcher, broker, keys| {

@@ -105,7 +105,7 @@ fn loss_of_a_follower_outlasts_its_restart_and_blocks_its_leader() {
             listing: &Listing::default(),
             records,
         };
-        restart.record(&starting_at(starts).live, &BTreeSet::new())
+        restart.record(&starting_at(starts).live, &BTreeSet::new(), NOW)
     };
     let intact = stop(BROKERS[1], [10, 10], &BTreeMap::new()).records;
     let damaged = stop(BROKERS[1], [10, 100], &intact).records;

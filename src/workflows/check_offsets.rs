@@ -11,22 +11,22 @@ use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_guard::data::{Baseline, PartitionBaseline};
 use kraft_bridge_log_dir::epoch_end_offset;
+use kraft_bridge_node::prepare_broker::load;
+use kraft_bridge_node::scan;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Offset};
 use kraft_bridge_terminal::{Diagnostic, FindingsText};
 use serde::Serialize;
 
-use crate::broker::scan;
-
 /// The result of [`check_offsets`].
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct CheckOffsetsOutput {
+pub(crate) struct CheckOffsetsOutput {
     node_id: NodeId,
     replicas: u64,
     /// The findings, including the blockers.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 /// Compares a broker's replicas with the files of `record-offsets`.
@@ -34,12 +34,12 @@ pub struct CheckOffsetsOutput {
 /// # Errors
 ///
 /// Fails if the broker is running, or if an input cannot be read.
-pub fn check_offsets(
+pub(crate) fn check_offsets(
     config: &Path,
     source: &Source,
     offsets: &[PathBuf],
 ) -> anyhow::Result<CheckOffsetsOutput> {
-    let (config, mut directories) = super::load(config)?;
+    let (config, mut directories) = load(config)?;
     let (node_id, cluster) = (config.node_id, source.read()?.cluster);
     let baseline = Baseline::read(&cluster, offsets)?;
     let _guards = scan(&mut directories, false)?;

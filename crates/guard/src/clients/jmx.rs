@@ -7,9 +7,10 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::list_names;
-use kraft_bridge_guard::clients::MBEANS;
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_site::process::wait;
+
+use super::MBEANS;
 
 /// Returns the tool's output for the JMX service at `url`.
 pub(super) fn read(kafka_home: Option<&Path>, url: &str, timeout: Duration) -> anyhow::Result<Vec<u8>> {

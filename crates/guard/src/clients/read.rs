@@ -1,15 +1,11 @@
 //! Reads the brokers' metrics and request logs, and keeps their evidence about clients in the plan.
 
-mod jmx;
-mod source;
-
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
-use kraft_bridge_guard::clients::{Assessment, Evidence, assess};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_observe::journal;
 use kraft_bridge_plan::document::Document;
@@ -19,25 +15,29 @@ use kraft_bridge_protocol::{NodeId, Secret};
 use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 
-use self::source::{Sources, is_live};
+use super::source::{Sources, is_live};
+use super::{Assessment, Evidence, assess};
 
 /// The time between the first two reads of a removed version. Consumers commit every five seconds by default.
 const TREND_INTERVAL: Duration = Duration::from_secs(6);
 
 /// The options of `plan` that have these names.
 #[derive(Debug)]
-pub(crate) struct ClientOptions {
-    pub(crate) broker_metrics: Secret<Vec<String>>,
+pub struct ClientOptions {
+    /// The sources of the brokers' metrics.
+    pub broker_metrics: Secret<Vec<String>>,
     /// The sources of the brokers' agents, which are not an option. They apply if none is given, and all can be read.
-    pub(crate) discovered_metrics: Vec<String>,
-    pub(crate) kafka_home: Option<PathBuf>,
-    pub(crate) request_logs: Vec<PathBuf>,
+    pub discovered_metrics: Vec<String>,
+    /// The installation with Kafka's `JmxTool`.
+    pub kafka_home: Option<PathBuf>,
+    /// The brokers' request logs.
+    pub request_logs: Vec<PathBuf>,
 }
 
 /// The content of `clients.json`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Clients {
+pub struct Clients {
     sources: Sources,
     /// True if the migration restarted brokers before the plan existed.
     is_adopted: bool,
@@ -49,7 +49,7 @@ pub(crate) struct Clients {
 /// # Errors
 ///
 /// Fails if a source cannot be read before the first restart, or if the plan cannot be read or written.
-pub(crate) fn check_clients(plan: &Plan, is_selected: impl Fn(NodeId) -> bool) -> anyhow::Result<Assessment> {
+pub fn reassess(plan: &Plan, is_selected: impl Fn(NodeId) -> bool) -> anyhow::Result<Assessment> {
     let (mut clients, position) = (
         Clients::load(plan)?,
         position(&plan.manifest, &journal::read(plan)?)?,
@@ -79,7 +79,7 @@ impl Clients {
     /// # Errors
     ///
     /// Same as [`Clients::update`].
-    pub(crate) fn new(plan: &Plan, options: &ClientOptions, is_adopted: bool) -> anyhow::Result<Clients> {
+    pub fn new(plan: &Plan, options: &ClientOptions, is_adopted: bool) -> anyhow::Result<Clients> {
         Clients {
             is_adopted,
             ..Clients::default()
@@ -92,7 +92,7 @@ impl Clients {
     /// # Errors
     ///
     /// Fails if the file is unreadable or invalid.
-    pub(crate) fn load(plan: &Plan) -> anyhow::Result<Clients> {
+    pub fn load(plan: &Plan) -> anyhow::Result<Clients> {
         Ok(journal::read_json(&plan.clients())?.unwrap_or_default())
     }
 
@@ -101,7 +101,7 @@ impl Clients {
     /// # Errors
     ///
     /// Fails if the file cannot be read or written.
-    pub(crate) fn save(&self, plan: &Plan) -> anyhow::Result<()> {
+    pub fn save(&self, plan: &Plan) -> anyhow::Result<()> {
         if serde_json::to_vec(self)? != serde_json::to_vec(&Clients::load(plan)?)? {
             journal::write_json(&plan.clients(), self)?;
         }
@@ -114,7 +114,7 @@ impl Clients {
     ///
     /// Fails if an input in `options` cannot be read. An earlier source only leaves its broker unchecked, so that a
     /// plan can be refreshed while a broker is down.
-    pub(crate) fn update(
+    pub fn update(
         mut self,
         plan: &Plan,
         position: &Position,
@@ -143,7 +143,7 @@ impl Clients {
     }
 
     /// Compares the evidence with the plan's target release.
-    pub(crate) fn assess(&self, plan: &Plan) -> Assessment {
+    pub fn assess(&self, plan: &Plan) -> Assessment {
         // The checks of the files report those that are invalid.
         let files = plan
             .manifest

@@ -8,7 +8,6 @@ use std::time::{Duration, UNIX_EPOCH};
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::redacted_url;
-use kraft_bridge_guard::clients::{MBEANS, Metrics};
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_network::http;
 use kraft_bridge_plan::{Manifest, Node};
@@ -17,7 +16,7 @@ use kraft_bridge_tunnel::Route;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::jmx;
+use super::{MBEANS, Metrics, jmx};
 
 /// An exporter takes tens of seconds on a broker with many partitions.
 const TIMEOUT: Duration = Duration::from_secs(90);

@@ -1,0 +1,145 @@
+//! Samples the offsets that clients move while a run continues, and judges them between its restarts.
+
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_plan::sequencer::{Extent, Goal, Next};
+use parking_lot::Mutex;
+
+use super::{Sampler, Tracker};
+use crate::{Context, Verdict, data};
+
+/// The interval at which a check reports the clients that it waits for.
+const REPORT_INTERVAL: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The time by which the recording delays a rollback. It continues during the restarts.
+const ROLLBACK_WATCH: Duration = Duration::from_secs(5);
+/// The number of samples that can show a steady rate. On a large cluster, they take longer than `--watch`.
+const SAMPLES_MIN: u64 = 6;
+
+/// A tracker to which a thread adds samples until it is dropped.
+pub(crate) type SharedTracker = Arc<Mutex<Tracker>>;
+
+/// Begins to sample the clients for the rest of the run. It begins a recording if the run `records` one.
+///
+/// # Errors
+///
+/// Fails if the stored activity or the plan's client properties are invalid.
+pub fn begin(context: &mut Context<'_>, records: bool) -> anyhow::Result<()> {
+    track(context, records).map(drop)
+}
+
+/// Notes the brokers that a migration is starting, so that the next samples count as a trial of their clients.
+pub fn note_starts(context: &Context<'_>) {
+    if let Some(tracker) = &context.memory.tracker {
+        tracker.lock().note_starts(context.expected);
+    }
+}
+
+/// Waits until the recording is long enough or Ctrl-C is pressed, and saves it. A migration records for at least `watch`.
+///
+/// # Errors
+///
+/// Like [`begin`], or if the plan cannot be written.
+pub fn record(context: &mut Context<'_>, watch: Duration) -> anyhow::Result<()> {
+    if context.expected.is_dry_run {
+        return Ok(());
+    }
+    let (tracker, clock) = (track(context, true)?, Clock::start());
+    let (watch, samples_min) = match context.expected.goal {
+        Goal::Migrate => (watch, SAMPLES_MIN.min(watch.as_secs())),
+        _ => (ROLLBACK_WATCH, 0),
+    };
+    let progress = || tracker.lock().recording().unwrap_or_default();
+    let rest = watch.saturating_sub(Duration::from_millis(progress().0.unsigned_abs()));
+    while (clock.elapsed() < rest || progress().1 < samples_min) && !(context.is_interrupted)() {
+        pause(POLL_INTERVAL);
+    }
+    if context.expected.goal == Goal::Migrate {
+        tracker.lock().end_recording();
+        data::record_purges(context)?;
+    }
+    context.store().activity().write(&tracker.lock())
+}
+
+/// Waits for the clients in `extent`, and judges all of them.
+///
+/// # Errors
+///
+/// Same as [`record`].
+pub fn check(context: &mut Context<'_>, extent: Extent) -> anyhow::Result<Verdict> {
+    let tracker = track(context, false)?;
+    tracker.lock().prepare_check(context.expected);
+    let is_complete = await_clients(context, &tracker, extent);
+    let tracker = tracker.lock();
+    context.store().activity().write(&tracker)?;
+    if !is_complete && context.expected.goal != Goal::RollBack {
+        return Ok(Verdict {
+            findings: Vec::new(),
+            next: Next::Pause,
+        });
+    }
+    context.memory.has_stopped_clients = tracker.has_stopped_clients(&context.plan.manifest.accepted);
+    Ok(tracker.verdict(context.expected, extent))
+}
+
+/// Returns the tracker of this run, after starting it if necessary.
+fn track(context: &mut Context<'_>, records: bool) -> anyhow::Result<SharedTracker> {
+    let running = context.memory.tracker.clone();
+    if let Some(tracker) = running.filter(|tracker| !records || tracker.lock().recording().is_some()) {
+        return Ok(tracker);
+    }
+    let file = context.store().activity();
+    // A rollback also expects the clients that the migration has stopped.
+    let stored = if records && context.expected.goal == Goal::Migrate {
+        None
+    } else {
+        file.read()?
+    };
+    let mut tracker =
+        stored.unwrap_or_else(|| Tracker::unrecorded(format!("{} is missing", file.path().display())));
+    if records {
+        tracker.begin_recording();
+    }
+    tracker.note_starts(context.expected);
+    let tracker = context
+        .memory
+        .tracker
+        .insert(Arc::new(Mutex::new(tracker)))
+        .clone();
+    let (mut sampler, shared) = (
+        Sampler::new(data::checker(context.plan)?),
+        Arc::downgrade(&tracker),
+    );
+    thread::Builder::new().spawn(move || {
+        while let Some(tracker) = shared.upgrade() {
+            let request = tracker.lock().request();
+            let sample = sampler.sample(&request);
+            tracker.lock().add(&request, sample);
+            let silent = tracker.lock().unexplained().cloned().collect();
+            let histories = sampler.histories(silent);
+            tracker.lock().explain(histories);
+            pause(sampler.interval());
+        }
+    })?;
+    Ok(tracker)
+}
+
+/// Waits until no client is pending. Returns false if Ctrl-C was pressed first.
+fn await_clients(context: &mut Context<'_>, tracker: &SharedTracker, extent: Extent) -> bool {
+    let (accepted, mut reported) = (&context.plan.manifest.accepted, Clock::start());
+    let pending = || tracker.lock().pending(extent, accepted);
+    while let Some(reason) = pending() {
+        if (context.is_interrupted)() {
+            return false;
+        }
+        if reported.elapsed() >= REPORT_INTERVAL {
+            reported = Clock::start();
+            (context.report_wait)(reason);
+        }
+        pause(POLL_INTERVAL);
+    }
+    true
+}

@@ -1,0 +1,157 @@
+//! The checks of a restart: records a broker's replicas before its stop, and compares them after its start.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use kraft_bridge_diagnostics::Code;
+use kraft_bridge_plan::sequencer::Next;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::plain_text;
+
+use super::judge::{self, gap};
+use super::read::{checker, read_segments, rebalances_leaders};
+use super::steps::list_segments;
+use super::{BrokerRecord, Listing, ReplicaChanges, Restart};
+use crate::{Context, Store, Verdict};
+
+/// Records the replicas of running brokers.
+///
+/// # Errors
+///
+/// Fails if a record is invalid or cannot be written.
+pub fn record_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
+    let store = context.store();
+    // The operator may have started one of them after a failed run.
+    let is_pending = |id: &NodeId| store.pending_replicas(*id).exists();
+    let unchecked = brokers.iter().copied().filter(is_pending).collect_vec();
+    let mut earlier = Verdict::default();
+    if !unchecked.is_empty() {
+        earlier = check_replicas(context, &unchecked)?.without_halt();
+    }
+    if brokers.iter().any(is_pending) {
+        return Ok(earlier);
+    }
+    let restart = Restart {
+        brokers,
+        listing: &read_segments(context, brokers)?,
+        records: &read_records(store, &context.broker_ids())?,
+    };
+    let (records, findings) = match checker(context.plan)?.record_replicas(&restart) {
+        Ok(recording) => recording,
+        Err(error) => (
+            BTreeMap::new(),
+            vec![gap("the replicas were not recorded", &error)],
+        ),
+    };
+    let verdict = judge::recording(context.expected, findings);
+    if !verdict.is_blocked() {
+        for (broker, record) in records {
+            store.pending_replicas(broker).write(&record)?;
+        }
+    }
+    Ok(earlier.and(verdict))
+}
+
+/// Reports the losses that would spread. It needs no node task, which can take many seconds.
+///
+/// # Errors
+///
+/// Fails if a record is invalid.
+pub fn check_log_starts(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
+    let restart = Restart {
+        brokers,
+        listing: &Listing::default(),
+        records: &read_records(context.store(), brokers)?,
+    };
+    // `check_replicas` repeats the requests, and reports their failure.
+    let changes = checker(context.plan)?
+        .compare_replicas(&restart, false)
+        .unwrap_or_default();
+    Ok(judge::spreading(context.expected, changes.spreading))
+}
+
+/// Reports all differences in the replicas of brokers that have caught up.
+///
+/// # Errors
+///
+/// Fails if a record is invalid or cannot be renamed.
+pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
+    let (plan, store, expected) = (context.plan, context.store(), context.expected);
+    let records = &read_records(store, brokers)?;
+    let (mut listing, mut changes) = (Listing::default(), ReplicaChanges::default());
+    if !records.is_empty() {
+        listing = read_segments(context, brokers)?;
+    }
+    let restart = Restart {
+        brokers,
+        listing: &listing,
+        records,
+    };
+    if !records.is_empty() {
+        match checker(plan)?.compare_replicas(&restart, !expected.is_dry_run) {
+            Ok(found) => changes = found,
+            Err(error) => changes
+                .findings
+                .push(gap("the replicas were not checked", &error)),
+        }
+    }
+    let has_loss = changes
+        .findings
+        .iter()
+        .any(|finding| finding.code == Code::SegmentLost);
+    let is_copy_expected =
+        expected.position.is_in_hand_over() && brokers.iter().any(|&id| context.site.has_copied_data(id));
+    let leaderships = changes.leaderships.clone();
+    let verdict = judge::comparison(expected, &restart, changes, is_copy_expected);
+    // Nothing may delay the stop of a harmful broker. A revert has its own listings.
+    if !records.is_empty() && !matches!(verdict.next, Next::Halt(..)) && !expected.is_revert() {
+        update_listing(context, listing, has_loss)?;
+    }
+    if !verdict.is_blocked() {
+        if !expected.is_dry_run
+            && !leaderships.is_empty()
+            && rebalances_leaders(plan)?
+            && let Err(error) = checker(plan)?.elect(&leaderships)
+        {
+            context.note_gap(Code::LeadersNotRestored.at("brokers", plain_text(&error)));
+        }
+        pass_records(store, brokers)?;
+    }
+    Ok(verdict)
+}
+
+/// Notes that the comparison with the records of `brokers` has passed.
+pub(super) fn pass_records(store: Store<'_>, brokers: &[NodeId]) -> anyhow::Result<()> {
+    for &broker in brokers {
+        store
+            .pending_replicas(broker)
+            .move_to(&store.passed_replicas(broker))?;
+    }
+    Ok(())
+}
+
+/// Gives `verify PLAN` the listing of `restarted` brokers, so that it sees a loss, and later its repair.
+fn update_listing(context: &mut Context<'_>, restarted: Listing, has_loss: bool) -> anyhow::Result<()> {
+    let directory = context.store().data();
+    match directory.latest().read()? {
+        Some(mut latest) => {
+            latest.brokers.extend(restarted.brokers);
+            directory.latest().write(&latest)
+        }
+        None if has_loss => list_segments(context, &directory),
+        None => Ok(()),
+    }
+}
+
+/// Reads the last record of those `brokers` that have one.
+fn read_records(store: Store<'_>, brokers: &[NodeId]) -> anyhow::Result<BTreeMap<NodeId, BrokerRecord>> {
+    let mut records = BTreeMap::new();
+    for &broker in brokers {
+        let record = match store.pending_replicas(broker).read()? {
+            None => store.passed_replicas(broker).read()?,
+            pending => pending,
+        };
+        records.extend(record.map(|record| (broker, record)));
+    }
+    Ok(records)
+}
