@@ -15,6 +15,8 @@ pub mod clients;
 mod context;
 pub mod data;
 pub mod settings;
+#[cfg(test)]
+mod simulation;
 mod store;
 pub mod transactions;
 mod verdict;

@@ -22,20 +22,6 @@ pub struct Entry {
     pub(super) event: Event,
 }
 
-#[cfg(test)]
-impl Entry {
-    /// Returns the launches that this entry starts, or has found running.
-    pub(super) fn launches(&self) -> &[Launch] {
-        match &self.event {
-            Event::Executing {
-                action: Action::Start(launches),
-            } => launches,
-            Event::Observed { running, .. } | Event::Changed { running } => running,
-            _ => &[],
-        }
-    }
-}
-
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub(super) enum Event {

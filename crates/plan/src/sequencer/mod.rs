@@ -45,8 +45,6 @@ mod revert;
 mod rolling;
 mod row;
 mod schedule;
-#[cfg(test)]
-mod simulation;
 mod situation;
 mod stalled;
 pub(crate) mod step;

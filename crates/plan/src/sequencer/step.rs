@@ -37,7 +37,8 @@ pub(super) const PREPARE_VOTERS: Step = Step::Run(Task::Prepare, Group::Voters);
 /// A set of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Group {
+pub enum Group {
+    /// All nodes.
     All,
     /// The brokers, including combined nodes.
     Brokers,
@@ -49,7 +50,7 @@ pub(crate) enum Group {
 
 /// The software and the configuration that a step starts nodes with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Setup {
+pub struct Setup {
     pub(crate) program: Program,
     pub(crate) stage: Stage,
 }
@@ -72,7 +73,8 @@ pub(crate) struct Changes {
 }
 
 impl Group {
-    pub(crate) fn nodes(self, manifest: &Manifest) -> impl Iterator<Item = &Node> {
+    /// Returns its nodes, in the order of the manifest.
+    pub fn nodes(self, manifest: &Manifest) -> impl Iterator<Item = &Node> {
         manifest.nodes.iter().filter(move |node| match self {
             Group::All => true,
             Group::Brokers => node.broker.is_some(),
@@ -81,14 +83,17 @@ impl Group {
         })
     }
 
-    pub(crate) fn ids(self, manifest: &Manifest) -> Vec<NodeId> {
+    /// Returns the ids of those nodes.
+    pub fn ids(self, manifest: &Manifest) -> Vec<NodeId> {
         self.nodes(manifest).map(|node| node.id).collect()
     }
 }
 
 impl Setup {
-    pub(crate) const ORIGINAL: Setup = Setup::new(Program::KafkaOld, Stage::Original);
-    pub(crate) const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
+    /// The setup before the migration.
+    pub const ORIGINAL: Setup = Setup::new(Program::KafkaOld, Stage::Original);
+    /// The setup after the migration.
+    pub const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
 
     pub(super) const fn new(program: Program, stage: Stage) -> Setup {
         Setup { program, stage }
@@ -115,7 +120,8 @@ impl Setup {
         Setup::new(manifest.controller_program(stage), stage)
     }
 
-    pub(crate) fn launch(self, node: NodeId) -> Launch {
+    /// Returns the launch of `node` with this setup.
+    pub fn launch(self, node: NodeId) -> Launch {
         let Setup { program, stage } = self;
         Launch { node, program, stage }
     }
@@ -129,7 +135,7 @@ impl From<&Launch> for Setup {
 
 impl Stage {
     /// Returns the mode of a broker in this stage.
-    pub(crate) fn mode(self) -> BrokerMode {
+    pub fn mode(self) -> BrokerMode {
         match self {
             Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => BrokerMode::Zookeeper,
             Stage::Migration => BrokerMode::Migration,

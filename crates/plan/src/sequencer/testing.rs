@@ -1,12 +1,43 @@
-//! Manifests for tests.
+//! Manifests for tests, and the internals that the simulation in `crates/guard` needs.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+use super::journal::Event;
+pub use super::step::{Group, Setup};
+use super::{Action, Entry, Launch, situation};
 use crate::{Form, Manifest, Method, Node, Upgrade};
+
+/// The time for which an action that has timed out can still take effect.
+pub const LATE_EFFECT_PERIOD: Duration = situation::LATE_EFFECT_PERIOD;
+
+impl Entry {
+    /// Returns the launches that this entry starts, or has found running.
+    pub fn launches(&self) -> &[Launch] {
+        match &self.event {
+            Event::Executing {
+                action: Action::Start(launches),
+            } => launches,
+            Event::Observed { running, .. } | Event::Changed { running } => running,
+            _ => &[],
+        }
+    }
+
+    /// Returns the nodes that this entry stops, or records as ready.
+    pub fn stopped_or_ready(&self) -> &[NodeId] {
+        match &self.event {
+            Event::Ready { nodes }
+            | Event::Executing {
+                action: Action::Stop(nodes),
+            } => nodes,
+            _ => &[],
+        }
+    }
+}
 
 /// Returns a manifest with brokers 1 to `brokers`. A controller with a broker's id is a combined node.
 pub fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Manifest {

@@ -2,18 +2,18 @@
 
 use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::restart::RestartPoint;
+use kraft_bridge_plan::sequencer::testing::Setup;
+use kraft_bridge_plan::sequencer::testing::manifest;
+use kraft_bridge_plan::sequencer::{
+    Action, Effect, Ending, Entry, Goal, Operation, Rejection, RevertOperation, RevertTask, Task,
+};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::{Driver, Fault, RUNS_MAX};
 use super::runs::{METHODS, REVERT, migrated};
-use crate::restart::RestartPoint;
-use crate::sequencer::step::Setup;
-use crate::sequencer::testing::manifest;
-use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Operation, Rejection, RevertOperation, RevertTask, Task,
-};
-use crate::{Method, Stage};
 
 const RELEASE: ZkRelease = ZkRelease::NEWEST;
 const REVERTED: Ending = Ending::Reverted { release: RELEASE };

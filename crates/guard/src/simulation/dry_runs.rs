@@ -1,12 +1,12 @@
 //! Dry runs: they change nothing, run the checks of the real run, and predict its gates.
 
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Goal};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{GOALS, METHODS, REVERT, migrated};
-use crate::Method;
-use crate::sequencer::{Action, Effect, Ending, Goal};
 
 /// Kills a run of `goal` before and after each action, and compares the dry run of each recovery with its real run.
 fn compare_everywhere(base: &Driver, goal: Goal, recoveries: &[Goal]) {

@@ -1,6 +1,11 @@
 //! A platform that evicts pods, and a service manager that restarts crashed nodes, during a run.
 
 use itertools::iproduct;
+use kraft_bridge_plan::sequencer::testing::Group;
+use kraft_bridge_plan::sequencer::{
+    Check, Effect, Goal, Input, Launch, NodeState, NodeStates, ProcessReport, ProcessReports, StartReport,
+};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
@@ -8,11 +13,6 @@ use super::actions::{Context, Violation};
 use super::cluster::Cluster;
 use super::driver::Driver;
 use super::runs::{METHODS, throughout_each_run};
-use crate::sequencer::step::Group;
-use crate::sequencer::{
-    Check, Effect, Goal, Input, Launch, NodeState, NodeStates, ProcessReport, ProcessReports, StartReport,
-};
-use crate::{Method, Stage};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct RestartModel {

@@ -4,13 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use itertools::Itertools;
+use kraft_bridge_plan::sequencer::{Ending, Entry, Goal, Options, Sequencer, Timeline, position};
+use kraft_bridge_plan::{Manifest, Method, Plan};
 use serde_json::{Value, json};
 
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
-use crate::sequencer::{Ending, Entry, Goal, Options, Sequencer, Timeline, position};
-use crate::{Manifest, Method, Plan};
 
 /// Returns a journal as a build without the steps that contain one of `ids` would have written it.
 fn without(journal: &[Entry], ids: &[&str]) -> Vec<Entry> {

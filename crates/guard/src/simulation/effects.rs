@@ -4,12 +4,12 @@ use std::fmt::Write;
 
 use itertools::Itertools;
 use kraft_bridge_harness::assert_snapshot;
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Goal, Launch, Progress};
 
 use super::Scenario;
 use super::driver::Driver;
 use super::faults::run_random_cluster;
 use super::runs::{METHODS, REVERT, migrated};
-use crate::sequencer::{Action, Check, Effect, Goal, Launch, Progress};
 
 const RANDOM_SEEDS: u64 = 60;
 

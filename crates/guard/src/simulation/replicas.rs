@@ -1,13 +1,13 @@
 //! The recording and the comparison of the brokers' replicas.
 
 use itertools::{Itertools, iproduct};
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Goal};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
-use crate::Method;
-use crate::sequencer::{Action, Check, Effect, Goal};
 
 /// Returns the recordings, stops and comparisons of broker 1.
 fn events(driver: &Driver) -> String {

@@ -4,14 +4,13 @@ use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Entry, Goal, Progress};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated, throughout_each_run};
-use crate::Method;
-use crate::sequencer::journal::Event;
-use crate::sequencer::{Action, Effect, Ending, Goal, Progress};
 
 impl Driver {
     fn stops(&self) -> usize {
@@ -22,13 +21,11 @@ impl Driver {
 
     /// Returns the times between the restarts of brokers, in units of 100 seconds.
     fn intervals(&self) -> Vec<i64> {
-        let times = self.journal.iter().filter_map(|entry| match &entry.event {
-            Event::Ready { nodes }
-            | Event::Executing {
-                action: Action::Stop(nodes),
-            } if self.cluster.is_broker(nodes[0]) => Some(entry.time.0),
-            _ => None,
-        });
+        let is_of_broker = |entry: &&Entry| {
+            let first = entry.stopped_or_ready().first();
+            first.is_some_and(|&id| self.cluster.is_broker(id))
+        };
+        let times = self.journal.iter().filter(is_of_broker).map(|entry| entry.time.0);
         let gaps = times
             .skip(1)
             .tuples()

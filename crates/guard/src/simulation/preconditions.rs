@@ -1,13 +1,13 @@
 //! Changes during a pause that no observation shows.
 
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::restart::RestartPoint;
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Goal, Remedy};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{REVERT, migrated};
-use crate::Method;
-use crate::restart::RestartPoint;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal, Remedy};
 
 fn assert_fails(driver: &mut Driver, goal: Goal, check: &Check) {
     driver.failing_check = Some(check.clone());

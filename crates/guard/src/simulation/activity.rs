@@ -2,10 +2,11 @@
 
 use std::num::NonZeroUsize;
 
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Extent, Goal, Operation};
+
 use super::Scenario;
 use super::driver::Driver;
-use crate::Method;
-use crate::sequencer::{Action, Check, Effect, Ending, Extent, Goal, Operation};
 
 fn online() -> Driver {
     let mut scenario = Scenario::standard(Method::Online);

@@ -32,9 +32,10 @@ mod runs;
 mod settings;
 mod upgrades;
 
+use kraft_bridge_plan::sequencer::testing::manifest;
+use kraft_bridge_plan::{ControllerKind, Manifest, Method};
+
 use self::cluster::Topic;
-use super::testing::manifest;
-use crate::{ControllerKind, Manifest, Method};
 
 const CONTROLLERS: [i32; 3] = [3000, 3001, 3002];
 

@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase};
+use kraft_bridge_plan::sequencer::testing::{Group, Setup};
+use kraft_bridge_plan::sequencer::{CaughtUp, ControllerState, Followers, Launch, Observation, Scope};
+use kraft_bridge_plan::{Manifest, Method, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
@@ -12,9 +15,6 @@ use super::restarts::RestartModel;
 use super::revert::RevertModel;
 use super::settings::SettingsModel;
 use super::{CONTROLLERS, Scenario};
-use crate::sequencer::step::{Group, Setup};
-use crate::sequencer::{CaughtUp, ControllerState, Followers, Launch, Observation, Scope};
-use crate::{Manifest, Method, Program, Stage};
 
 /// A topic with one partition.
 #[derive(Clone, Debug)]

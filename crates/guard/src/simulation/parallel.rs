@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use itertools::{Itertools, iproduct};
 use kraft_bridge_health::Parallel;
+use kraft_bridge_plan::sequencer::testing::manifest;
+use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Goal, Observation, Progress};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
@@ -14,9 +17,6 @@ use super::driver::{Driver, Fault};
 use super::faults::assert_completes;
 use super::runs::{GOALS, seeds};
 use super::{CONTROLLERS, Scenario};
-use crate::sequencer::testing::manifest;
-use crate::sequencer::{Action, Effect, Ending, Goal, Observation, Progress};
-use crate::{Method, Stage};
 
 /// Returns a run with `--parallel rack` on three racks, with rack-aware replicas except for `misplaced`.
 fn racked(brokers: i32, misplaced: Option<Topic>, seed: u64) -> Driver {

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_health::{BrokerMode, Phase};
+use kraft_bridge_plan::sequencer::testing::{Group, Setup};
+use kraft_bridge_plan::sequencer::{Action, Goal, Launch, Remedy};
+use kraft_bridge_plan::{Method, Node, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
 use super::cluster::Cluster;
 use super::driver::Driver;
-use crate::sequencer::step::{Group, Setup};
-use crate::sequencer::{Action, Goal, Launch, Remedy};
-use crate::{Method, Node, Program, Stage};
 
 /// Something that happens to a cluster or to its plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,13 +60,12 @@ impl ChangeModel {
     }
 }
 
-impl Action {
-    pub(super) fn nodes(&self) -> Vec<NodeId> {
-        match self {
-            Action::Stop(nodes) | Action::Run(_, nodes) => nodes.clone(),
-            Action::Start(launches) => launches.iter().map(|launch| launch.node).collect(),
-            Action::Cluster(_) => Vec::new(),
-        }
+/// Returns the nodes whose hosts an action needs.
+pub(super) fn nodes_of(action: &Action) -> Vec<NodeId> {
+    match action {
+        Action::Stop(nodes) | Action::Run(_, nodes) => nodes.clone(),
+        Action::Start(launches) => launches.iter().map(|launch| launch.node).collect(),
+        Action::Cluster(_) => Vec::new(),
     }
 }
 

@@ -1,6 +1,9 @@
 //! An operator who only runs the printed commands, on a cluster that changes.
 
 use itertools::{Itertools, iproduct};
+use kraft_bridge_plan::sequencer::testing::manifest;
+use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Goal, Pace, Rejection, Remedy};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
@@ -8,9 +11,6 @@ use super::change::Change;
 use super::cluster::Topic;
 use super::driver::{Driver, Fault, RUNS_MAX};
 use super::runs::{GOALS, METHODS, REVERT, migrated, seeds};
-use crate::sequencer::testing::manifest;
-use crate::sequencer::{Action, Effect, Ending, Goal, Pace, Rejection, Remedy};
-use crate::{Method, Stage};
 
 const CHANGES: [Change; 12] = [
     Change::BrokerDies {
@@ -293,7 +293,7 @@ fn executor_that_keeps_starting_the_old_release_ends_the_run() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Online));
     driver.mutant.effects = Some(|mut effect| {
         if let Effect::Execute(Action::Start(launches)) = &mut effect {
-            launches[0].program = crate::Program::KafkaOld;
+            launches[0].program = kraft_bridge_plan::Program::KafkaOld;
         }
         vec![effect]
     });

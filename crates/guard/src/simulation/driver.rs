@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use kraft_bridge_plan::Program;
+use kraft_bridge_plan::restart::RestartPoint;
+use kraft_bridge_plan::sequencer::testing::Group;
+use kraft_bridge_plan::sequencer::testing::LATE_EFFECT_PERIOD;
+use kraft_bridge_plan::sequencer::{
+    Action, Check, Effect, Ending, Entry, Goal, Harm, Input, Next, Observation, Operation, Options, Pace,
+    Progress, Rejection, RevertTask, Scope, Sequencer, Task, catch_up,
+};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::Scenario;
 use super::actions::{Context, Violation};
 use super::change::Change;
 use super::cluster::{Cluster, Process};
-use crate::Program;
-use crate::restart::RestartPoint;
-use crate::sequencer::situation::LATE_EFFECT_PERIOD;
-use crate::sequencer::step::Group;
-use crate::sequencer::{
-    Action, Check, Effect, Ending, Entry, Goal, Harm, Input, Next, Observation, Operation, Options, Pace,
-    Progress, Rejection, RevertTask, Scope, Sequencer, Task, catch_up,
-};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const RUNS_MAX: usize = 40;

@@ -1,15 +1,15 @@
 //! Clusters that were changed without the plan, and journals that do not fit it.
 
 use kraft_bridge_health::{BrokerMode, Phase};
+use kraft_bridge_plan::sequencer::testing::Setup;
+use kraft_bridge_plan::sequencer::{Ending, Goal, Launch, Rejection, position};
+use kraft_bridge_plan::{Method, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::cluster::Session;
 use super::driver::{Driver, Fault};
 use super::runs::{METHODS, REVERT, migrated};
 use super::{CONTROLLERS, Scenario};
-use crate::sequencer::step::Setup;
-use crate::sequencer::{Ending, Goal, Launch, Rejection, position};
-use crate::{Method, Program, Stage};
 
 /// Asserts that a run fails with `expected` before any action. Returns whether a rollback is possible.
 fn assert_rejected(driver: &mut Driver, goal: Goal, expected: &str) -> bool {

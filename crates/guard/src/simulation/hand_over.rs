@@ -1,10 +1,11 @@
 //! The restarts that end a migration of containers.
 
+use kraft_bridge_plan::sequencer::testing::Setup;
+use kraft_bridge_plan::sequencer::{Action, Ending, Goal, Operation};
+
 use super::Scenario;
 use super::driver::{Driver, Fault};
 use super::runs::{METHODS, REVERT, migrated, seeds};
-use crate::sequencer::step::Setup;
-use crate::sequencer::{Action, Ending, Goal, Operation};
 
 /// Returns a driver whose migration was completed by a build without the hand-over.
 fn before_hand_over(scenario: &Scenario) -> Driver {

@@ -1,10 +1,11 @@
 //! The checks before the point of no return: programs that cannot start, and a confirmation that takes long.
 
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Goal};
+use kraft_bridge_plan::{Method, Program};
+
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
-use crate::sequencer::{Action, Check, Effect, Ending, Goal};
-use crate::{Method, Program};
 
 fn assert_stops_unchanged(mut driver: Driver, goal: Goal, missing: Program) {
     driver.missing_program = Some(missing);

@@ -1,12 +1,13 @@
 //! Nodes whose ports do not show whether they run.
 
 use itertools::iproduct;
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Goal};
 use kraft_bridge_protocol::NodeId;
 
+use super::change::nodes_of;
 use super::driver::Driver;
 use super::runs::METHODS;
-use crate::Method;
-use crate::sequencer::{Action, Effect, Ending, Goal};
 
 const BROKER: NodeId = NodeId(2);
 const HOUR_MS: i64 = 3_600_000;
@@ -18,7 +19,7 @@ impl Driver {
         self.assert_times_out(Goal::Migrate, reason);
         let is_touched = self
             .executed()
-            .any(|it| matches!(it, Action::Stop(_) | Action::Start(_)) && it.nodes().contains(&BROKER));
+            .any(|it| matches!(it, Action::Stop(_) | Action::Start(_)) && nodes_of(it).contains(&BROKER));
         assert!(!is_touched, "{}", self.transcript());
     }
 }

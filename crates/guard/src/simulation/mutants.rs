@@ -1,15 +1,15 @@
 //! Shows that the invariants can fail, by corrupting what the sequencer observes or requests.
 
 use kraft_bridge_health::PartitionHealth;
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::testing::Group;
+use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Goal, Observation, Operation, Progress, Task};
 
 use super::actions::Violation;
 use super::cluster::Topic;
 use super::driver::{Driver, Mutant};
 use super::runs::METHODS;
 use super::{CONTROLLERS, Scenario};
-use crate::Method;
-use crate::sequencer::step::Group;
-use crate::sequencer::{Action, Effect, Ending, Goal, Observation, Operation, Progress, Task};
 
 fn assert_detected(scenario: &Scenario, mutate: impl Fn(&mut Mutant), expected: &Violation) {
     let violations = (0..20).map(|seed| {

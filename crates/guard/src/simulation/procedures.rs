@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use itertools::iproduct;
 use kraft_bridge_health::Phase;
+use kraft_bridge_plan::sequencer::{
+    Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Sequencer, Task,
+};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::cluster::Cluster;
 use super::driver::{Driver, Fault};
 use super::runs::{METHODS, migrated};
 use super::{CONTROLLERS, Scenario};
-use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Sequencer, Task,
-};
-use crate::{Method, Stage};
 
 #[test]
 fn offline_migration_handles_all_nodes_together() {

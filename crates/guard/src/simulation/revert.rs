@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::sequencer::testing::Group;
+use kraft_bridge_plan::sequencer::{Launch, RevertOperation, RevertTask};
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
 use super::cluster::Cluster;
-use crate::sequencer::step::Group;
-use crate::sequencer::{Launch, RevertOperation, RevertTask};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct RevertModel {

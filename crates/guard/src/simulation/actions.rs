@@ -4,11 +4,12 @@
 //! upholds the invariants.
 
 use kraft_bridge_health::{BrokerMode, Phase};
+use kraft_bridge_plan::sequencer::{Action, Ending, Launch, Operation, Task};
+use kraft_bridge_plan::{Method, Node, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 
+use super::change::nodes_of;
 use super::cluster::{Cluster, Process};
-use crate::sequencer::{Action, Ending, Launch, Operation, Task};
-use crate::{Method, Node, Program, Stage};
 
 /// A violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,7 +72,7 @@ impl Cluster {
     }
 
     pub(super) fn apply(&mut self, action: &Action, context: &Context) -> Result<(), String> {
-        self.reach_hosts(&action.nodes())?;
+        self.reach_hosts(&nodes_of(action))?;
         match action {
             Action::Stop(nodes) => self.stop_together(nodes, context),
             Action::Start(launches) => launches.iter().for_each(|&launch| self.start(launch)),

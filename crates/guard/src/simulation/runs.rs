@@ -4,11 +4,13 @@ use std::ops::Range;
 
 use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{
+    Action, Effect, Ending, Goal, Operation, Position, Progress, Task, position,
+};
 
 use super::Scenario;
 use super::driver::Driver;
-use crate::Method;
-use crate::sequencer::{Action, Effect, Ending, Goal, Operation, Position, Progress, Task, position};
 
 pub(super) const METHODS: [Method; 2] = [Method::Offline, Method::Online];
 pub(super) const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];

@@ -2,13 +2,13 @@
 
 use itertools::{Itertools, iproduct};
 use kraft_bridge_health::Phase;
+use kraft_bridge_plan::restart::RestartPoint;
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Goal, Operation, Progress};
+use kraft_bridge_plan::{Manifest, Method, Program, Stage, Upgrade};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use crate::restart::RestartPoint;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation, Progress};
-use crate::{Manifest, Method, Program, Stage, Upgrade};
 
 const UPGRADES: [Upgrade; 4] = [
     Upgrade::None,

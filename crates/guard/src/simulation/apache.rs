@@ -2,6 +2,12 @@
 
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::sequencer::testing::Setup;
+use kraft_bridge_plan::sequencer::{
+    Action, ApacheProcess, Check, Effect, Ending, Failure, Goal, Input, Launch, MigrationState, Next,
+    Operation, Rejection, Remedy, Task,
+};
+use kraft_bridge_plan::{ControllerKind, Method, Program, Stage};
 use kraft_bridge_protocol::{NodeId, Offset};
 
 use super::Scenario;
@@ -10,12 +16,6 @@ use super::cluster::Cluster;
 use super::driver::Driver;
 use super::faults::{assert_completes, interrupt_migration, interrupt_rollback};
 use super::runs::{GOALS, migrated, seeds};
-use crate::sequencer::step::Setup;
-use crate::sequencer::{
-    Action, ApacheProcess, Check, Effect, Ending, Failure, Goal, Input, Launch, MigrationState, Next,
-    Operation, Rejection, Remedy, Task,
-};
-use crate::{ControllerKind, Method, Program, Stage};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct ApacheModel {

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_plan::sequencer::{Check, Effect, Ending, Goal, Launch, Restart};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::actions::Violation;
 use super::driver::Driver;
 use super::runs::{GOALS, METHODS};
-use crate::sequencer::{Check, Effect, Ending, Goal, Launch, Restart};
-use crate::{Method, Stage};
 
 const DIFFERENCE: &str = "a setting differs";
 

@@ -3,12 +3,12 @@
 use std::num::NonZeroUsize;
 
 use kraft_bridge_health::Parallel;
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::sequencer::{Ending, Goal};
 
 use super::driver::{Driver, Fault};
 use super::runs::{GOALS, seeds};
 use super::{CONTROLLERS, Scenario};
-use crate::Method;
-use crate::sequencer::{Ending, Goal};
 
 pub(super) fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -> (Driver, Ending) {
     let (kills, faults) = (driver.kills.clone(), driver.faults.clone());
