@@ -20,7 +20,7 @@ pub struct Expected<'a> {
 }
 
 /// The result of a check.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct Verdict {
     /// The findings. An accepted blocker is a warning.

@@ -22,7 +22,7 @@ pub(super) struct Reading {
 }
 
 /// The earlier offsets.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Readings {
     /// The last sample, with the groups that only an earlier one has.
     last: Sample,

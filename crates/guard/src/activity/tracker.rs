@@ -18,7 +18,7 @@ const DISCOVERY_SAMPLES: u64 = 32;
 const ESTABLISHED_MS: i64 = 600_000;
 
 /// The activity of all clients.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Tracker {
     /// The subjects that have moved.
@@ -35,7 +35,7 @@ pub struct Tracker {
 }
 
 /// The state that is not stored.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Run {
     is_recording: bool,
     restarted: BTreeSet<NodeId>,

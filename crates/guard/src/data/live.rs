@@ -44,23 +44,23 @@ pub(crate) struct LiveCluster {
     /// Unfenced brokers.
     pub(crate) brokers: BTreeSet<NodeId>,
     /// A broker that is the controller, or forwards requests to it; `None` if that is unknown.
-    pub(super) controller: Option<NodeId>,
+    pub(crate) controller: Option<NodeId>,
     pub(crate) partitions: BTreeMap<TopicPartition, Fetched<LivePartition>>,
     /// Exclusive end of the last leader epoch before the shutdown in each leader's log; −1 if the log has no
     /// such epoch and no later one.
-    pub(super) epoch_end_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
-    pub(super) log_start_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
+    pub(crate) epoch_end_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
+    pub(crate) log_start_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(crate) high_watermarks: BTreeMap<TopicPartition, Fetched<Offset>>,
     /// The replicas of each unfenced broker.
     pub(crate) replicas: BTreeMap<NodeId, BTreeMap<TopicPartition, Fetched<LiveReplica>>>,
     /// The records that no replica may have deleted yet.
-    pub(super) retained: BTreeMap<TopicPartition, Fetched<Retained>>,
+    pub(crate) retained: BTreeMap<TopicPartition, Fetched<Retained>>,
     /// Ids of the topics that have one.
-    pub(super) topic_ids: BTreeMap<String, Uuid>,
+    pub(crate) topic_ids: BTreeMap<String, Uuid>,
     /// Results of the fetches from tiered storage.
-    pub(super) remote_reads: BTreeMap<TopicPartition, Fetched<()>>,
+    pub(crate) remote_reads: BTreeMap<TopicPartition, Fetched<()>>,
     /// Settings by topic.
-    pub(super) retention: BTreeMap<String, Fetched<Retention>>,
+    pub(crate) retention: BTreeMap<String, Fetched<Retention>>,
     /// Committed offsets by group; −1 where a group has none.
     pub(crate) groups: BTreeMap<String, Fetched<GroupOffsets>>,
     /// Hanging transactions. A partition without an entry has none.
@@ -109,7 +109,7 @@ impl LiveCluster {
 #[derive(Clone, Debug)]
 pub(crate) struct LivePartition {
     pub(crate) leader: Option<NodeId>,
-    pub(super) leader_epoch: LeaderEpoch,
+    pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) replicas: Vec<NodeId>,
     pub(crate) isr: Vec<NodeId>,
 }
@@ -121,7 +121,7 @@ pub(crate) struct LiveReplica {
     /// The exclusive end, including uncommitted records.
     pub(crate) end: Offset,
     /// The size; `None` unless the topic has `retention.bytes`.
-    pub(super) bytes: Option<i64>,
+    pub(crate) bytes: Option<i64>,
 }
 
 /// Settings that let a broker remove the oldest records of a topic.

@@ -31,7 +31,7 @@ mod purged;
 mod read;
 mod recording;
 mod remote;
-mod replicas;
+pub(crate) mod replicas;
 mod restart;
 mod revert;
 mod segments;

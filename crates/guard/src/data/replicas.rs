@@ -25,9 +25,9 @@ const CLOCK_SKEW_MS: i64 = 5 * 60 * 1000;
 
 /// The first record of a partition that is not about to expire. Both fields are −1 if there is none.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct Retained {
-    pub(super) offset: Offset,
-    pub(super) timestamp: Timestamp,
+pub(crate) struct Retained {
+    pub(crate) offset: Offset,
+    pub(crate) timestamp: Timestamp,
 }
 
 impl Retention {

@@ -222,6 +222,7 @@ impl Cluster {
         }
         self.has_valid_capture &= launch.stage.mode() != BrokerMode::Zookeeper;
         self.revert.boot(launch);
+        self.data.boot(launch.node);
         let recovery_ms = self.recovery_ms.remove(&launch.node).unwrap_or(0);
         let listens_at = self.now + recovery_ms + self.rng.i64(100..2000);
         let registers_at = listens_at + self.rng.i64(0..3000);

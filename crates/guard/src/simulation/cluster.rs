@@ -11,9 +11,9 @@ use kraft_bridge_protocol::NodeId;
 use super::actions::Violation;
 use super::apache::ApacheModel;
 use super::change::ChangeModel;
+use super::guards::{DataModel, SettingsModel};
 use super::restarts::RestartModel;
 use super::revert::RevertModel;
-use super::settings::SettingsModel;
 use super::{CONTROLLERS, Scenario};
 
 /// A topic with one partition.
@@ -90,6 +90,7 @@ pub(super) struct Cluster {
     pub(super) has_proxies: bool,
     pub(super) apache: ApacheModel,
     pub(super) changes: ChangeModel,
+    pub(super) data: DataModel,
     pub(super) restarts: RestartModel,
     pub(super) revert: RevertModel,
     pub(super) settings: SettingsModel,
@@ -141,6 +142,7 @@ impl Cluster {
             has_proxies: false,
             apache: ApacheModel::default(),
             changes: ChangeModel::default(),
+            data: DataModel::default(),
             restarts: RestartModel::default(),
             revert: RevertModel::default(),
             settings: SettingsModel::default(),

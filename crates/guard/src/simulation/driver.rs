@@ -4,19 +4,18 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use kraft_bridge_plan::Program;
-use kraft_bridge_plan::restart::RestartPoint;
-use kraft_bridge_plan::sequencer::testing::Group;
 use kraft_bridge_plan::sequencer::testing::LATE_EFFECT_PERIOD;
 use kraft_bridge_plan::sequencer::{
-    Action, Check, Effect, Ending, Entry, Goal, Harm, Input, Next, Observation, Operation, Options, Pace,
-    Progress, Rejection, RevertTask, Scope, Sequencer, Task, catch_up,
+    Action, Check, Effect, Ending, Entry, Goal, Input, Next, Observation, Options, Pace, Progress, Rejection,
+    RevertTask, Scope, Sequencer, Task, catch_up,
 };
-use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_protocol::Timestamp;
 
 use super::Scenario;
 use super::actions::{Context, Violation};
 use super::change::Change;
 use super::cluster::{Cluster, Process};
+use super::guards::Guards;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const RUNS_MAX: usize = 40;
@@ -72,8 +71,7 @@ pub(super) struct Driver {
     /// Changes of the cluster, each after this number of actions.
     pub(super) changes: Vec<(usize, Change)>,
     pub(super) mutant: Mutant,
-    /// The point at which the check of the transactions reverses the brokers, and starts them one at a time.
-    pub(super) reorders_at: Option<RestartPoint>,
+    pub(super) guards: Guards,
     /// The operator's answer at the point of no return.
     pub(super) answer: bool,
     /// True if stops and starts return at once, and an operator performs them later.
@@ -82,9 +80,8 @@ pub(super) struct Driver {
     /// The time that the operator takes for the next answer.
     pub(super) answer_delay_ms: i64,
     pub(super) missing_program: Option<Program>,
+    /// A check that fails, of those that belong to no guard.
     pub(super) failing_check: Option<Check>,
-    /// The broker whose loss would spread to the other replicas.
-    pub(super) damaged: Option<NodeId>,
     /// The options of each run, except for the timeout.
     pub(super) options: Options,
     pub(super) pace: Pace,
@@ -110,14 +107,13 @@ impl Driver {
             actions: 0,
             changes: Vec::new(),
             mutant: Mutant::default(),
-            reorders_at: None,
+            guards: Guards::default(),
             answer: true,
             is_manual: false,
             is_dry_run: false,
             answer_delay_ms: 0,
             missing_program: None,
             failing_check: None,
-            damaged: None,
             options: Options::default(),
             pace: Pace::default(),
             interrupt_after: None,
@@ -177,6 +173,7 @@ impl Driver {
             self.journal = journal;
         }
         self.has_injected_fault = false;
+        self.guards.begin_run();
         self.context = Context {
             is_rollback: goal == Goal::RollBack,
             is_revert: matches!(goal, Goal::Revert(_) | Goal::UndoRevert),
@@ -217,13 +214,13 @@ impl Driver {
                 if let Effect::Exit(ending) = effect {
                     self.cluster.check_ending(&ending);
                     self.cluster.is_confirmed &= ending != Ending::RolledBack;
-                    return Ok(Some(ending));
+                    return Ok(Some(self.guards.conclude(ending)));
                 }
                 let takes_time = matches!(effect, Effect::Sleep(_) | Effect::Execute(_) | Effect::Confirm(_));
                 input = self
                     .disturb(&effect)
                     .or_else(|| self.cluster.divergence(&effect))
-                    .or_else(|| self.perform(effect, goal));
+                    .or_else(|| self.perform(effect, goal, &sequencer));
                 if let (Some(Input::Observed(seen)), true) = (&mut input, self.cluster.restarts.is_watched) {
                     seen.processes = self.cluster.reports(sequencer.watched());
                 }
@@ -242,7 +239,7 @@ impl Driver {
         self.kill_before.take_if(|matches| matches(effect)).is_some() || self.kills.len() < count
     }
 
-    fn perform(&mut self, effect: Effect, goal: Goal) -> Option<Input> {
+    fn perform(&mut self, effect: Effect, goal: Goal, sequencer: &Sequencer) -> Option<Input> {
         match effect {
             Effect::Record(entry) => self.journal.push(entry),
             Effect::Report(Progress::Warning(warning)) => self.context.warnings.push(warning),
@@ -256,37 +253,12 @@ impl Driver {
                 let reached = self.cluster.reach_hosts(&nodes);
                 return Some(Input::Found(reached.map(|()| self.cluster.reports(nodes))));
             }
-            Effect::Execute(Action::Cluster(Operation::CheckTransactions(point)))
-                if self.reorders_at == Some(point) =>
-            {
-                let brokers = Group::Brokers.ids(&self.cluster.manifest).into_iter();
-                return Some(Input::Executed(Next::Reorder(
-                    brokers.rev().map(|id| vec![id]).collect(),
-                )));
-            }
             Effect::Execute(action) => {
-                return self.execute(action).map(|result| Input::Executed(result.into()));
-            }
-            Effect::Check(Check::Settings(restarts)) => {
-                return Some(Input::Executed(
-                    self.cluster.settings.compare(&restarts, goal).into(),
-                ));
-            }
-            Effect::Check(Check::Retention(launches))
-                if launches
-                    .iter()
-                    .any(|it| Some(it.node) == self.cluster.settings.harmful) =>
-            {
-                let brokers = Vec::from_iter(self.cluster.settings.harmful);
-                return Some(Input::Executed(Next::Halt(brokers, Harm::ShorterRetention)));
-            }
-            Effect::Check(Check::LogStarts(brokers) | Check::Replicas(brokers))
-                if brokers.iter().any(|id| Some(*id) == self.damaged) =>
-            {
-                return Some(Input::Executed(Next::Halt(
-                    Vec::from_iter(self.damaged),
-                    Harm::LostRecords,
-                )));
+                let next = match self.execute(action.clone())? {
+                    Ok(()) => self.run_guard_of_step(&action, goal, &sequencer.position()),
+                    failure => failure.into(),
+                };
+                return Some(Input::Executed(next));
             }
             Effect::Check(Check::Unstarted) => {
                 return Some(Input::Executed(self.cluster.check_unstarted(goal).into()));
@@ -299,12 +271,15 @@ impl Driver {
                 let problem = is_missing.then(|| "a program is missing".to_owned());
                 return Some(Input::Executed(problem.map_or(Ok(()), Err).into()));
             }
-            Effect::Check(check @ Check::Activity(_)) if self.failing_check.as_ref() == Some(&check) => {
-                return Some(Input::Executed(Next::Pause));
-            }
             Effect::Check(check) => {
-                let problem = (self.failing_check.as_ref() == Some(&check)).then(|| format!("{check:?}"));
-                return Some(Input::Executed(problem.map_or(Ok(()), Err).into()));
+                let next = self
+                    .run_guard(&check, goal, &sequencer.position())
+                    .unwrap_or_else(|| {
+                        let problem =
+                            (self.failing_check.as_ref() == Some(&check)).then(|| format!("{check:?}"));
+                        problem.map_or(Ok(()), Err).into()
+                    });
+                return Some(Input::Executed(next));
             }
             Effect::Confirm(question) => {
                 self.cluster.now += std::mem::take(&mut self.answer_delay_ms);

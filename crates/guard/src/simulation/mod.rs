@@ -1,11 +1,11 @@
-//! Runs the sequencer against a model of a cluster, with a seeded RNG and a virtual clock.
+//! Runs the sequencer and the rules of the guards against a model of a cluster, with a seeded RNG and a virtual clock.
 //!
 //! `cluster` is the model, `actions` applies actions to it and checks the invariants, and `driver` plays
 //! `apply` and its operator, and injects the faults. `revert` adds the model of a revert, and `change`
-//! that of a cluster that changes. `runs` has the functions that the tests share.
+//! that of a cluster that changes. `guards` turns the model into the inputs of the rules.
+//! `runs` has the functions that the tests share.
 
 mod actions;
-mod activity;
 mod apache;
 mod change;
 mod changes;
@@ -14,6 +14,7 @@ mod driver;
 mod dry_runs;
 mod effects;
 mod faults;
+mod guards;
 mod hand_over;
 mod journals;
 mod mismatches;
@@ -24,12 +25,10 @@ mod preconditions;
 mod procedures;
 mod processes;
 mod programs;
-mod replicas;
 mod restarts;
 mod revert;
 mod reverts;
 mod runs;
-mod settings;
 mod upgrades;
 
 use kraft_bridge_plan::sequencer::testing::manifest;

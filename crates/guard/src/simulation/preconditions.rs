@@ -1,5 +1,6 @@
 //! Changes during a pause that no observation shows.
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_plan::Method;
 use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Goal, Remedy};
@@ -67,9 +68,8 @@ fn edited_file_stops_a_revert_while_it_can_be_undone() {
 #[test]
 fn exposed_transaction_blocks_before_the_first_change() {
     let mut driver = Driver::standard(Method::Online);
-    let check = Check::Transactions(RestartPoint::Rolling);
-    assert_fails(&mut driver.dry(), Goal::Migrate, &check);
-    assert_fails(&mut driver, Goal::Migrate, &check);
+    driver.guards.transactions.exposed_at = Some(RestartPoint::Rolling);
+    driver.assert_blocks(Goal::Migrate, Code::TransactionInProgress);
     assert!(!driver.transcript().contains("start"));
 }
 

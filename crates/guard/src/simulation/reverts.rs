@@ -126,7 +126,7 @@ fn start_order_of_a_check_survives_every_interruption() {
         ),
     ];
     for (mut base, goal, point) in cases {
-        base.reorders_at = Some(point);
+        base.guards.transactions.exposed_at = Some(point);
         for index in 0.. {
             let mut driver = base.clone();
             driver.kills.push(index);

@@ -1,6 +1,7 @@
 //! The releases that the brokers pass through, and those that a rollback returns to.
 
 use itertools::{Itertools, iproduct};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_health::Phase;
 use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Goal, Operation, Progress};
@@ -148,8 +149,9 @@ fn topic_configs_are_checked_before_the_first_start_of_the_target_release() {
 #[test]
 fn rollback_from_the_target_release_checks_the_transactions() {
     let mut driver = Driver::paused(&direct(Upgrade::None));
-    driver.failing_check = Some(Check::Transactions(RestartPoint::Rolling));
-    assert_eq!(driver.fail(Goal::RollBack).0, "Transactions(Rolling)");
+    driver.guards.transactions.exposed_at = Some(RestartPoint::Rolling);
+    driver.assert_blocks(Goal::RollBack, Code::TransactionInProgress);
+    driver.guards.transactions.exposed_at = None;
     driver.assert_migrates();
     assert_eq!(stages(&driver), []);
 }

@@ -207,41 +207,46 @@ impl Position {
 ///
 /// [`Rejection::Journal`].
 pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Rejection> {
-    let history = History::replay(manifest, journal)?;
-    let nodes = manifest.nodes.iter();
-    let down: Vec<NodeId> = nodes
-        .filter(|node| node.broker.is_some() || history.may_have_run(node.id))
-        .map(|node| node.id)
-        .filter(|&id| history.process(id) != Process::Ready)
-        .collect();
-    let is_unchecked = |id: &NodeId| {
-        matches!(
-            history.process(*id),
-            Process::Starting {
-                has_failed: false,
-                ..
-            }
-        )
-    };
-    Ok(Position {
-        finished: history.procedure().next,
-        total: history.procedure().steps.len(),
-        next: history.step().map(|step| history.title(step, manifest)),
-        goal: history.goal(),
-        is_at_confirmation: history.procedure().is_at_confirmation(),
-        is_past_rollback: history.is_past_rollback(),
-        is_finalize_in_doubt: history.goal() == Goal::Migrate
-            && history.attempt.has_requested_finalize
-            && !history.attempt.is_past_rollback,
-        is_start_in_doubt: history.is_start_in_doubt(),
-        is_at_hand_over: history.procedure().is_at_hand_over(),
-        has_confirmed_hand_over: history.migration.has_confirmed_hand_over(),
-        handed_over: history.handed_over.iter().copied().collect(),
-        unchecked: down.iter().copied().filter(is_unchecked).collect(),
-        down,
-        revert: history.revert.map(|revert| revert.state),
-        running: history.launches,
-    })
+    Ok(History::replay(manifest, journal)?.position(manifest))
+}
+
+impl History {
+    pub(super) fn position(&self, manifest: &Manifest) -> Position {
+        let nodes = manifest.nodes.iter();
+        let down: Vec<NodeId> = nodes
+            .filter(|node| node.broker.is_some() || self.may_have_run(node.id))
+            .map(|node| node.id)
+            .filter(|&id| self.process(id) != Process::Ready)
+            .collect();
+        let is_unchecked = |id: &NodeId| {
+            matches!(
+                self.process(*id),
+                Process::Starting {
+                    has_failed: false,
+                    ..
+                }
+            )
+        };
+        Position {
+            finished: self.procedure().next,
+            total: self.procedure().steps.len(),
+            next: self.step().map(|step| self.title(step, manifest)),
+            goal: self.goal(),
+            is_at_confirmation: self.procedure().is_at_confirmation(),
+            is_past_rollback: self.is_past_rollback(),
+            is_finalize_in_doubt: self.goal() == Goal::Migrate
+                && self.attempt.has_requested_finalize
+                && !self.attempt.is_past_rollback,
+            is_start_in_doubt: self.is_start_in_doubt(),
+            is_at_hand_over: self.procedure().is_at_hand_over(),
+            has_confirmed_hand_over: self.migration.has_confirmed_hand_over(),
+            handed_over: self.handed_over.iter().copied().collect(),
+            unchecked: down.iter().copied().filter(is_unchecked).collect(),
+            down,
+            revert: self.revert.as_ref().map(|revert| revert.state),
+            running: self.launches.clone(),
+        }
+    }
 }
 
 /// Checks that a plan still describes a migration.

@@ -192,6 +192,12 @@ impl Sequencer {
         self.planned.contains(&Step::Cluster(operation))
     }
 
+    /// Returns the progress of this run, without a replay of its journal.
+    #[cfg(feature = "testing")]
+    pub fn position(&self) -> super::Position {
+        self.history.position(&self.manifest)
+    }
+
     /// Returns the commands that can resolve a failure, according to the last observation.
     pub fn remedies(&self) -> &[Remedy] {
         &self.remedies
