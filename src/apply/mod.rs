@@ -38,7 +38,7 @@ use std::time::Duration;
 use anyhow::Context;
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_guard::{Memory, Store, activity, data};
+use kraft_bridge_guard::{Memory, Store, activity, data, restore};
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
 use kraft_bridge_observe::journal::{Journal, open_for_append};
@@ -385,6 +385,9 @@ impl<'a> Driver<'a> {
             Action::Cluster(Operation::CheckTransactions(point)) => return self.order_starts(point),
             Action::Cluster(Operation::CheckActivity) => return self.check(Check::Activity(Extent::Final)),
             Action::Cluster(operation) => self.operate(operation),
+            Action::Restore(restoration) => {
+                restore(self.plan, &restoration).map(|found| self.console.note(&found))
+            }
         };
         Ok(match self.conclude(result.map(|()| Next::Continue))? {
             Next::Retry(failure) if !self.console.findings.remedies.is_empty() => Next::Fail(failure),

@@ -7,13 +7,14 @@
 //!
 //! The sequencer's schedule decides when a check runs. In each folder, `check.rs` has the functions that a run calls,
 //! `read.rs` sends the requests and the tasks, and `judge.rs` has the rules. The rules perform no I/O. A guard writes
-//! only to the plan's directory.
+//! only to the plan's directory. If its verdict requests a change, the run journals that, and then calls [`restore()`].
 
 pub mod activity;
 pub mod addresses;
 pub mod clients;
 mod context;
 pub mod data;
+mod restore;
 pub mod settings;
 #[cfg(test)]
 mod simulation;
@@ -22,5 +23,6 @@ pub mod transactions;
 mod verdict;
 
 pub use self::context::{Context, Memory};
+pub use self::restore::restore;
 pub use self::store::{DataDirectory, Record, Store};
 pub use self::verdict::{Expected, Origin, Verdict};

@@ -82,6 +82,17 @@ impl<'a> Store<'a> {
         self.data().record(&format!("replicas-{broker}.passed.json"))
     }
 
+    /// Notes that the comparison with the pending records of `brokers` has passed.
+    pub(crate) fn pass_replicas(self, brokers: &[NodeId]) -> Result<(), FileError> {
+        for &broker in brokers.iter().filter(|&&id| self.pending_replicas(id).exists()) {
+            rename(
+                &self.pending_replicas(broker).path,
+                &self.passed_replicas(broker).path,
+            )?;
+        }
+        Ok(())
+    }
+
     pub(crate) fn settings(self, node: NodeId) -> Record<Reading> {
         Record::at(self.plan.last_settings(node))
     }
@@ -167,13 +178,5 @@ impl<T: Serialize + DeserializeOwned> Record<T> {
 
     pub(crate) fn remove(&self) -> Result<(), FileError> {
         remove(&self.path)
-    }
-
-    /// Replaces `other` with this value, if there is one.
-    pub(crate) fn move_to(&self, other: &Record<T>) -> Result<(), FileError> {
-        if self.exists() {
-            rename(&self.path, &other.path)?;
-        }
-        Ok(())
     }
 }

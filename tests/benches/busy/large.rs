@@ -59,16 +59,13 @@ fn restart(options: &DataCheckOptions) -> anyhow::Result<()> {
         records: &BTreeMap::new(),
     };
     let (records, mut findings) = options.prepare()?.record_replicas(&before)?;
-    let changes = options.prepare()?.compare_replicas(
-        &Restart {
-            records: &records,
-            ..before
-        },
-        false,
-    )?;
+    let changes = options.prepare()?.compare_replicas(&Restart {
+        records: &records,
+        ..before
+    })?;
     findings.extend(changes.findings);
     ensure!(findings.is_empty(), "{findings:?}");
-    options.prepare()?.elect(&changes.leaderships)
+    Ok(())
 }
 
 fn metadata(cluster: &SimulatedCluster) -> LegacyCluster {

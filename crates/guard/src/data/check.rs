@@ -6,7 +6,6 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_plan::sequencer::Next;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_terminal::plain_text;
 
 use super::judge::{self, gap};
 use super::read::{checker, read_segments, rebalances_leaders};
@@ -28,6 +27,7 @@ pub fn record_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow:
     if !unchecked.is_empty() {
         earlier = check_replicas(context, &unchecked)?.without_halt();
     }
+    // That comparison has failed, or the run repeats this check after a restoration.
     if brokers.iter().any(is_pending) {
         return Ok(earlier);
     }
@@ -65,12 +65,12 @@ pub fn check_log_starts(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow
     };
     // `check_replicas` repeats the requests, and reports their failure.
     let changes = checker(context.plan)?
-        .compare_replicas(&restart, false)
+        .compare_replicas(&restart)
         .unwrap_or_default();
     Ok(judge::spreading(context.expected, changes.spreading))
 }
 
-/// Reports all differences in the replicas of brokers that have caught up.
+/// Reports all differences in the replicas of brokers that have caught up, and what the run has to restore.
 ///
 /// # Errors
 ///
@@ -88,7 +88,7 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         records,
     };
     if !records.is_empty() {
-        match checker(plan)?.compare_replicas(&restart, !expected.is_dry_run) {
+        match checker(plan)?.compare_replicas(&restart) {
             Ok(found) => changes = found,
             Err(error) => changes
                 .findings
@@ -101,33 +101,19 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         .any(|finding| finding.code == Code::SegmentLost);
     let is_copy_expected =
         expected.position.is_in_hand_over() && brokers.iter().any(|&id| context.site.has_copied_data(id));
-    let leaderships = changes.leaderships.clone();
+    if !changes.restoration.leaders.is_empty() && !rebalances_leaders(plan)? {
+        changes.restoration.leaders.clear();
+    }
     let verdict = judge::comparison(expected, &restart, changes, is_copy_expected);
     // Nothing may delay the stop of a harmful broker. A revert has its own listings.
     if !records.is_empty() && !matches!(verdict.next, Next::Halt(..)) && !expected.is_revert() {
         update_listing(context, listing, has_loss)?;
     }
-    if !verdict.is_blocked() {
-        if !expected.is_dry_run
-            && !leaderships.is_empty()
-            && rebalances_leaders(plan)?
-            && let Err(error) = checker(plan)?.elect(&leaderships)
-        {
-            context.note_gap(Code::LeadersNotRestored.at("brokers", plain_text(&error)));
-        }
-        pass_records(store, brokers)?;
+    // After a restoration, that action passes the records.
+    if !verdict.is_blocked() && verdict.next == Next::Continue {
+        store.pass_replicas(brokers)?;
     }
     Ok(verdict)
-}
-
-/// Notes that the comparison with the records of `brokers` has passed.
-pub(super) fn pass_records(store: Store<'_>, brokers: &[NodeId]) -> anyhow::Result<()> {
-    for &broker in brokers {
-        store
-            .pending_replicas(broker)
-            .move_to(&store.passed_replicas(broker))?;
-    }
-    Ok(())
 }
 
 /// Gives `verify PLAN` the listing of `restarted` brokers, so that it sees a loss, and later its repair.

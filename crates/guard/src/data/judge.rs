@@ -6,7 +6,7 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::sequencer::{Goal, Harm};
+use kraft_bridge_plan::sequencer::{Goal, Harm, Next};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::plain_text;
 
@@ -57,7 +57,13 @@ pub(crate) fn comparison(
         // The next recording prevents the stop that would spread a loss.
         downgrade_blockers(&mut findings);
     }
-    spreading(expected, changes.spreading).and(recording(expected, findings))
+    let mut verdict = spreading(expected, changes.spreading).and(recording(expected, findings));
+    let restoration = changes.restoration;
+    let is_needed = !restoration.log_starts.is_empty() || !restoration.leaders.is_empty();
+    if is_needed && verdict.next == Next::Continue && !expected.is_dry_run {
+        verdict.next = Next::Restore(restoration);
+    }
+    verdict
 }
 
 /// Judges the data check of the whole cluster. A rollback reports losses as warnings.

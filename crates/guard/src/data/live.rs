@@ -114,6 +114,13 @@ pub(crate) struct LivePartition {
     pub(crate) isr: Vec<NodeId>,
 }
 
+impl LivePartition {
+    /// Returns true if `broker` is the preferred leader, but not the leader.
+    pub(crate) fn awaits_election(&self, broker: NodeId) -> bool {
+        self.leader != Some(broker) && self.replicas.first() == Some(&broker)
+    }
+}
+
 /// The log of a leader or a follower.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LiveReplica {

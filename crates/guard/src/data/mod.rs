@@ -61,9 +61,11 @@ use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::endpoint::Endpoint;
 pub use online::OnlineRecording;
+pub(crate) use read::SETTLE_TIMEOUT;
 pub use read::{checker, listing};
 use recording::Recordings;
 pub use restart::record::{BrokerRecord, ReplicaRecord};
+pub(crate) use restart::restoration_findings;
 pub use restart::{ReplicaChanges, Restart};
 pub use revert::{check_reverted, reverted_topics};
 pub use segments::{Listing, Listings};
@@ -74,7 +76,7 @@ pub use steps::{
 };
 
 /// Interval between attempts while brokers elect leaders and catch up.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Time for a coordinator that reports that it is loading. Its partitions can have gigabytes.
 const COORDINATOR_TIMEOUT: Duration = Duration::from_mins(5);
 /// Time for a restarted broker to lead its partitions, and to load the metadata of tiered storage.

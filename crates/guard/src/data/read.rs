@@ -23,7 +23,7 @@ use super::{BrokerRecord, DataCheckOptions, DataChecker, Listing, RETRY_INTERVAL
 use crate::{Context, Store};
 
 /// The time for which failed requests are repeated, because leaders change and brokers load their replicas.
-pub(super) const SETTLE_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const SETTLE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Returns a checker for the plan's brokers that has read no recording.
 ///
@@ -97,27 +97,17 @@ impl DataChecker {
         Ok(outcome.into_recording())
     }
 
-    /// Compares brokers that have started with their records. If it `may_repair`, restores lost log start offsets.
+    /// Compares brokers that have started with their records.
     ///
     /// # Errors
     ///
     /// Fails if no broker responds.
-    pub fn compare_replicas(
-        mut self,
-        restart: &Restart<'_>,
-        may_repair: bool,
-    ) -> anyhow::Result<ReplicaChanges> {
-        let mut restored = Vec::new();
-        let mut outcome = self.settle(restart, |fetcher, live| {
+    pub fn compare_replicas(mut self, restart: &Restart<'_>) -> anyhow::Result<ReplicaChanges> {
+        let outcome = self.settle(restart, |fetcher, live| {
             fetcher.add_offsets(live, |_, key| restart.recorded_epoch(key));
             fetcher.add_retained(live, false);
-            let mut outcome = restart.compare(live, wall());
-            if may_repair {
-                restored.extend(fetcher.restore_starts(&mut outcome));
-            }
-            outcome
+            restart.compare(live, wall())
         })?;
-        outcome.found.extend(restored);
         Ok(outcome.into_changes())
     }
 

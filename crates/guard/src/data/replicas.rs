@@ -115,7 +115,7 @@ impl LiveCluster {
 }
 
 /// Returns the name of a partition, such as `orders-0`.
-pub(super) fn name((topic, index): &TopicPartition) -> String {
+pub(crate) fn name((topic, index): &TopicPartition) -> String {
     format!("{topic}-{index}")
 }
 

@@ -37,6 +37,8 @@ pub(super) enum Violation {
     UnknownAddress,
     /// A node was started with another setting than it last ran with.
     LostSetting,
+    /// A restoration deleted records that consumers could read before the restart.
+    DeletedRecords,
     /// The point of no return was passed without a confirmation.
     Unconfirmed,
     /// A replica that was not in sync became the leader during an offline migration.
@@ -83,6 +85,7 @@ impl Cluster {
             Action::Cluster(Operation::Release) => self.release()?,
             Action::Run(task, nodes) => nodes.iter().for_each(|&node| self.run(*task, node)),
             Action::Cluster(operation) => self.operate(*operation)?,
+            Action::Restore(restoration) => self.restore(restoration),
         }
         self.advance(0);
         Ok(())

@@ -65,7 +65,7 @@ pub(super) fn nodes_of(action: &Action) -> Vec<NodeId> {
     match action {
         Action::Stop(nodes) | Action::Run(_, nodes) => nodes.clone(),
         Action::Start(launches) => launches.iter().map(|launch| launch.node).collect(),
-        Action::Cluster(_) => Vec::new(),
+        Action::Cluster(_) | Action::Restore(_) => Vec::new(),
     }
 }
 

@@ -408,7 +408,7 @@ fn first_node(mut action: Action) -> Action {
     match &mut action {
         Action::Stop(nodes) | Action::Run(_, nodes) => nodes.truncate(1),
         Action::Start(launches) => launches.truncate(1),
-        Action::Cluster(_) => {}
+        Action::Cluster(_) | Action::Restore(_) => {}
     }
     action
 }

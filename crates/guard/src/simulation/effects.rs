@@ -27,6 +27,9 @@ fn line(effect: &Effect) -> Option<String> {
         Effect::Check(Check::Started(launches)) => format!("check Started {}", nodes(launches)),
         Effect::Check(check) => format!("check {check:?}"),
         Effect::Execute(Action::Start(launches)) => format!("Start {}", nodes(launches)),
+        Effect::Execute(Action::Restore(restoration)) => {
+            format!("Restore {}", restoration.brokers.iter().join(" "))
+        }
         Effect::Execute(action) => format!("{action:?}"),
         Effect::Confirm(_) => "question".to_owned(),
         _ => return None,

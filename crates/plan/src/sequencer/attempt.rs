@@ -55,7 +55,7 @@ impl Attempt {
             }
             Action::Start(launches) => launches.iter().for_each(|launch| self.start(manifest, *launch)),
             Action::Run(Task::Prepare | Task::Format, nodes) => self.written.extend(nodes),
-            Action::Run(..) | Action::Cluster(_) => {}
+            Action::Run(..) | Action::Cluster(_) | Action::Restore(_) => {}
         }
     }
 

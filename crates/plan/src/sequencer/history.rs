@@ -288,6 +288,7 @@ impl History {
                 self.observe(manifest, *phase, running);
                 reached.iter().for_each(|step| self.migration.skip_through(*step));
             }
+            Event::Restored => {}
             Event::Stuck { node } => self.stuck = Some(*node),
             Event::Changed { running } => self.adopt(manifest, running),
             Event::Suspected { nodes, written } => self.suspect(manifest, nodes, written),
@@ -391,6 +392,10 @@ impl History {
     }
 
     fn execute(&mut self, manifest: &Manifest, action: &Action, time: Timestamp) {
+        if matches!(action, Action::Restore(_)) {
+            // It is no progress of the step, so the goal can still be abandoned.
+            return;
+        }
         let Some(step) = self.step().filter(|step| !step.is_check()) else {
             return;
         };
@@ -413,7 +418,7 @@ impl History {
                     }
                 }
             }
-            Action::Run(..) | Action::Cluster(_) => {}
+            Action::Run(..) | Action::Cluster(_) | Action::Restore(_) => {}
         }
         // Unless finalizing took effect, a resumed run repeats the checks and the confirmation.
         let has_begun = match step {

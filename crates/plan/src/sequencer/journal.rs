@@ -33,6 +33,8 @@ pub(super) enum Event {
     Succeeded,
     /// The last action failed. It may still have taken effect.
     Failed { problem: String },
+    /// The last action, which was [`Action::Restore`], has run. Its failures are findings.
+    Restored,
     /// The nodes were observed to be ready.
     Ready { nodes: Vec<NodeId> },
     /// The nodes were observed to exit before they were ready.

@@ -53,7 +53,7 @@ mod table;
 pub mod testing;
 mod timeline;
 
-pub use action::{Action, Launch};
+pub use action::{Action, ByTopic, Launch, Restoration};
 pub use catch_up::catch_up;
 pub use comparisons::Restart;
 pub use effect::{Effect, Ending, Goal, Input, Options, Progress};

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, span};
 use serde::{Serialize, Serializer};
 
+use super::Restoration;
 use super::gates::named;
 
 /// The continuation of a run after a check or an action.
@@ -17,6 +18,8 @@ pub enum Next {
     Continue,
     /// It has succeeded, and the brokers must start in these batches.
     Reorder(Vec<Vec<NodeId>>),
+    /// A check has passed, and the run executes [`Action::Restore`](super::Action::Restore) next.
+    Restore(Restoration),
     /// It has failed, and another attempt may succeed. The step table has the steps that make one.
     Retry(Failure),
     /// It has failed, and the run ends.

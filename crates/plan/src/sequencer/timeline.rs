@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -169,6 +170,12 @@ impl Timeline {
                 }
                 return;
             }
+            Event::Executing {
+                action: Action::Restore(restoration),
+            } if !restoration.log_starts.is_empty() => observed(format!(
+                "Restoring lost log start offsets in these topics: {}",
+                short_list(restoration.log_starts.keys())
+            )),
             Event::Ready { nodes } => {
                 let launch = nodes.iter().find_map(|node| history.launches.get(node));
                 let software = launch.map(|it| format!(", with {}", it.program.software(manifest)));

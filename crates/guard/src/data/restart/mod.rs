@@ -1,20 +1,18 @@
 //! The differences between a broker's replicas before its stop and after its start.
 
-mod elect;
 pub(super) mod record;
-mod repair;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_plan::sequencer::Restoration;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp};
 
-use self::elect::Leaderships;
 use self::record::{BrokerRecord, Replica, ReplicaRecord};
 use super::Listing;
 use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule, restart_findings};
-use super::live::{FetchError, LiveCluster, get};
+use super::live::{FetchError, Fetched, LiveCluster, get};
 use super::replicas::name;
 
 /// The brokers that stop or have started.
@@ -34,8 +32,9 @@ pub struct ReplicaChanges {
     pub spreading: BTreeMap<NodeId, Vec<Finding>>,
     /// All other differences.
     pub findings: Vec<Finding>,
-    /// The partitions that these brokers led before their stops, and of which they have lost nothing.
-    pub leaderships: Leaderships,
+    /// The log start offsets and the leaderships that these brokers had before their stops, in the partitions of which
+    /// they have lost nothing.
+    pub restoration: Restoration,
 }
 
 /// The result of one attempt.
@@ -44,9 +43,7 @@ pub(crate) struct Outcome {
     pub(super) found: Vec<(TopicPartition, Observation)>,
     pub(super) records: BTreeMap<NodeId, BrokerRecord>,
     pub(super) spreading: BTreeMap<NodeId, Vec<Finding>>,
-    pub(super) leaderships: Leaderships,
-    /// The leaders and the log start offsets to restore.
-    forgotten: BTreeMap<TopicPartition, (NodeId, Offset)>,
+    restoration: Restoration,
 }
 
 impl Restart<'_> {
@@ -94,6 +91,7 @@ impl Restart<'_> {
 
     pub(crate) fn compare(&self, live: &LiveCluster, now: Timestamp) -> Outcome {
         let mut outcome = Outcome::default();
+        outcome.restoration.brokers = self.brokers.to_vec();
         for replica in self.replicas(live, now) {
             let Some(before) = self.recorded(&replica) else {
                 continue;
@@ -105,8 +103,11 @@ impl Restart<'_> {
                 losses.push(loss.finding(name(key), false));
             }
             let loss = replica.loss(before);
-            if before.was_leader && loss == Ok(None) {
-                outcome.leaderships.insert(key.clone(), broker);
+            let awaits_election =
+                get(&live.partitions, key).is_ok_and(|partition| partition.awaits_election(broker));
+            if before.was_leader && awaits_election && loss == Ok(None) {
+                let leaders = outcome.restoration.leaders.entry(key.0.clone()).or_default();
+                leaders.push((key.1, broker));
             }
             match loss {
                 Ok(Some(loss)) if spreading.is_some() && loss.rule != Rule::RecordsLost => {}
@@ -118,10 +119,10 @@ impl Restart<'_> {
                     outcome.found.push((key.clone(), Rule::Copied.with(problem)));
                 }
                 Ok(None) => {
-                    let start = replica.forgotten_start(before);
-                    outcome
-                        .forgotten
-                        .extend(start.map(|start| (key.clone(), (broker, start))));
+                    if let Some(start) = replica.forgotten_start(before) {
+                        let starts = outcome.restoration.log_starts.entry(key.0.clone()).or_default();
+                        starts.push((key.1, (broker, start)));
+                    }
                 }
             }
         }
@@ -166,7 +167,7 @@ impl Outcome {
         ReplicaChanges {
             spreading: self.spreading,
             findings: restart_findings(self.found),
-            leaderships: self.leaderships,
+            restoration: self.restoration,
         }
     }
 
@@ -186,4 +187,21 @@ impl Outcome {
         };
         self.found.push((key.clone(), gap));
     }
+}
+
+/// Reports the `results` of the requests that were to restore the log start offsets which these brokers had lost.
+pub(crate) fn restoration_findings(
+    starts: &BTreeMap<TopicPartition, (NodeId, Offset)>,
+    results: &BTreeMap<TopicPartition, Fetched<()>>,
+) -> Vec<Finding> {
+    restart_findings(starts.iter().map(|(key, (broker, start))| {
+        let problem = format!("broker {broker} has lost the log start offset");
+        let observation = match get(results, key) {
+            Ok(()) => Rule::LogStartRestored.with(problem),
+            Err(error) => {
+                Rule::LogStartLower.with(format!("{problem} {start}, and DeleteRecords failed: {error}"))
+            }
+        };
+        (key.clone(), observation)
+    }))
 }

@@ -7,7 +7,7 @@ use itertools::{Itertools, iproduct};
 use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_log_dir::listing::ReplicaListing;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::sequencer::{Action, Check, Effect, Goal};
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Goal, Restoration};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 use serde_json::json;
 
@@ -15,6 +15,7 @@ use crate::data::live::{LiveCluster, LivePartition, LiveReplica, Retention};
 use crate::data::replicas::Retained;
 use crate::data::{BrokerRecord, Listing, Restart, judge};
 use crate::simulation::Scenario;
+use crate::simulation::actions::Violation;
 use crate::simulation::cluster::Cluster;
 use crate::simulation::driver::Driver;
 use crate::simulation::runs::{METHODS, REVERT, migrated};
@@ -30,6 +31,8 @@ const END: Offset = Offset(100);
 enum Damage {
     OldestSegment,
     MiddleSegment,
+    /// The checkpoint with the log start offsets, so that deleted records return.
+    Checkpoint,
 }
 
 /// The damage to the logs, and the guard's records.
@@ -52,6 +55,7 @@ impl DataModel {
     fn start(&self, broker: NodeId) -> Offset {
         match self.current.get(&broker) {
             Some(Damage::OldestSegment) => Offset(BASES[1]),
+            Some(Damage::Checkpoint) => Offset(BASES[0]),
             Some(Damage::MiddleSegment) | None => START,
         }
     }
@@ -69,7 +73,7 @@ impl DataModel {
         match self.current.get(&broker) {
             Some(Damage::OldestSegment) => without_oldest.clone(),
             Some(Damage::MiddleSegment) => without_middle.clone(),
-            None => complete.clone(),
+            Some(Damage::Checkpoint) | None => complete.clone(),
         }
     }
 }
@@ -108,6 +112,19 @@ impl Cluster {
         };
         let outcome = restart.compare(&self.live(brokers), Timestamp(self.now));
         judge::comparison(expected, &restart, outcome.into_changes(), false)
+    }
+
+    /// Deletes the records that have returned, and moves the preferred leaders to the front of their ISRs.
+    pub(in crate::simulation) fn restore(&mut self, restoration: &Restoration) {
+        for &(_, (broker, offset)) in restoration.log_starts.values().flatten() {
+            self.check(offset <= START, Violation::DeletedRecords);
+            self.data.current.remove(&broker);
+        }
+        for partition in &mut self.partitions {
+            if let Some(leaders) = restoration.leaders.get(partition.name.trim_end_matches("-0")) {
+                partition.isr.sort_by_key(|id| *id != leaders[0].1);
+            }
+        }
     }
 
     fn listing(&self, brokers: &[NodeId]) -> Listing {
@@ -253,6 +270,41 @@ fn loss_that_cannot_spread_ends_only_a_migration() {
             "{method} {goal:?}: {reported:?}"
         );
         assert!(driver.cluster.is_listening(NodeId(2)));
+    }
+}
+
+#[test]
+fn restoration_is_journaled_before_it_runs_and_survives_a_kill() {
+    let is_restoration = |effect: &Effect| matches!(effect, Effect::Execute(Action::Restore(_)));
+    for (method, goal) in iproduct!(METHODS, [Goal::Migrate, Goal::RollBack, REVERT]) {
+        let mut driver = before(method, goal);
+        driver.cluster.data.at_start.insert(NodeId(2), Damage::Checkpoint);
+        driver.kill_before = Some(
+            |effect| matches!(effect, Effect::Execute(Action::Restore(restoration)) if !restoration.log_starts.is_empty()),
+        );
+
+        assert_eq!(driver.run(goal), Ok(None), "{method} {goal:?}");
+
+        let entry = json!(driver.journal.last());
+        assert_eq!(
+            entry["action"]["restore"]["logStarts"]["topic3"],
+            json!([[0, [2, START]]])
+        );
+        assert!(driver.cluster.data.start(NodeId(2)) < START);
+        driver.effects.clear();
+
+        driver.assert_reaches(goal);
+
+        assert!(driver.effects.iter().any(is_restoration));
+        assert_eq!(driver.cluster.data.start(NodeId(2)), START);
+    }
+}
+
+#[test]
+fn preferred_leaders_return_after_each_rolling_restart() {
+    let driver = migrated(&Scenario::standard(Method::Online));
+    for partition in &driver.cluster.partitions {
+        assert_eq!(partition.leader, Some(partition.replicas[0]));
     }
 }
 

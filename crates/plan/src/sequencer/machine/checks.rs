@@ -7,9 +7,10 @@ use kraft_bridge_protocol::NodeId;
 
 use super::{Pending, Sequencer};
 use crate::sequencer::gates::Gate;
+use crate::sequencer::journal::Event;
 use crate::sequencer::schedule::{CheckKind, Moment, Point, Validity, next_check};
 use crate::sequencer::situation::Decision;
-use crate::sequencer::{Effect, Ending, Next, Observation, Scope};
+use crate::sequencer::{Action, Effect, Ending, Next, Observation, Scope};
 
 impl Sequencer {
     /// Breaks if a check has begun at a moment that does not depend on a decision.
@@ -64,11 +65,23 @@ impl Sequencer {
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
+            Next::Restore(restoration) => self.execute(Action::Restore(restoration)),
             Next::Retry(failure) | Next::Fail(failure) => self.fail(failure),
             Next::Resync(failure) => self.handle_divergence(failure),
             Next::Pause => self.effects.push(Effect::Exit(Ending::Paused)),
             Next::Halt(brokers, harm) => self.halt(brokers, harm),
         }
+    }
+
+    /// Continues after the action that a check has requested.
+    pub(super) fn handle_restoration(&mut self, next: Next) {
+        if let Some(failure) = next.failure() {
+            return self.handle_failure(failure.clone(), false);
+        }
+        self.record(Event::Restored);
+        // A recording that has found an unchecked restart continues only now, so that it sees the restored state.
+        self.passed.remove(CheckKind::RecordReplicas);
+        self.handle_check(Next::Continue);
     }
 
     /// Returns true if the retention of a broker was checked since its start.

@@ -229,6 +229,7 @@ impl Sequencer {
             (Pending::Compare(leaders), Input::Compared(result)) => self.handle_comparison(leaders, &result),
             (Pending::FindProcesses, Input::Found(Ok(reports))) => self.handle_lookup(reports),
             (Pending::FindProcesses, Input::Found(Err(problem))) => self.fail(Failure::Other(problem)),
+            (Pending::Execute(Action::Restore(_)), Input::Executed(next)) => self.handle_restoration(next),
             (Pending::Execute(action), Input::Executed(next)) => self.handle_action(action, next),
             (Pending::Check, Input::Executed(next)) => self.handle_check(next),
             (Pending::Halt(halt), Input::Executed(next)) => self.handle_halt(halt, &next),
@@ -389,7 +390,7 @@ impl Sequencer {
         if self.run.is_dry && !action.is_check() {
             return self.exit();
         }
-        self.reconciled.has_acted |= !action.is_check();
+        self.reconciled.has_acted |= !action.is_check() && !matches!(action, Action::Restore(_));
         self.record(Event::Executing {
             action: action.clone(),
         });
@@ -443,7 +444,7 @@ impl Sequencer {
             Next::Retry(failure) => self.handle_failure(failure, true),
             Next::Fail(failure) => self.handle_failure(failure, false),
             // A step can also be a check.
-            Next::Resync(_) | Next::Pause | Next::Halt(..) => self.handle_check(next),
+            Next::Restore(_) | Next::Resync(_) | Next::Pause | Next::Halt(..) => self.handle_check(next),
         }
     }
 
@@ -472,7 +473,7 @@ impl Sequencer {
             Action::Run(Task::Prepare, _) => self.done.has_prepared = true,
             Action::Run(Task::CheckPrepared | Task::CheckKraft, _) => self.run.has_checked_brokers = true,
             Action::Run(Task::Join, nodes) => self.done.intact.extend(nodes),
-            Action::Run(..) | Action::Cluster(_) => {}
+            Action::Run(..) | Action::Cluster(_) | Action::Restore(_) => {}
         }
         if matches!(self.history.step(), Some(Step::Run(..) | Step::Cluster(_))) {
             self.finish_step();

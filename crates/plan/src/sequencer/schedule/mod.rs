@@ -3,8 +3,10 @@
 //! ```text
 //! BeforeChange ─▶ BeforeStop ─▶ stop ─▶ BeforeChange ─▶ BeforeStart ─▶ start
 //!      ▲                                                                 │
-//!      └────────── BetweenRestarts ◀─ InSync ◀─ catch up ◀─ Serving ◀────┘
+//!      └─ BetweenRestarts ◀─ restore ◀─ InSync ◀─ catch up ◀─ Serving ◀──┘
 //! ```
+//!
+//! The stop, the start and the restoration are actions, which are journaled before they run. A check changes no node.
 //!
 //! At each [`Moment`], the sequencer runs the first row whose condition holds, unless its check has passed and is still
 //! valid. It then observes the cluster and decides again, until no row is due. The results are not journaled, so a
@@ -78,7 +80,7 @@ schedule! {
 
     /// The same, for controllers and in an outage.
     InSync:          again Started(ready_launches),                    Node,    NextStart,    always;
-    /// The brokers have the records that they had before their stops. Log start offsets and leaders are restored.
+    /// The brokers have the records that they had before their stops. The run then restores lost log start offsets and leaderships.
     InSync:          check Replicas(ready_brokers: Vec<NodeId>),       Node,    NextStart,    has_awaited_replicas;
 
     /// After the first restart in KRaft mode: the clients that the broker has taken over are still active.

@@ -37,9 +37,9 @@ impl Passed {
         }
     }
 
-    /// Removes a check that has failed, although the run continues.
-    pub(in crate::sequencer) fn remove(&mut self, failed: CheckKind) {
-        self.results.retain(|(kind, ..)| *kind != failed);
+    /// Removes the results of a check that must run again.
+    pub(in crate::sequencer) fn remove(&mut self, repeated: CheckKind) {
+        self.results.retain(|(kind, ..)| *kind != repeated);
     }
 
     /// Removes the results that were valid until one of `events`.
