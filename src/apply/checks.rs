@@ -160,7 +160,7 @@ impl Driver<'_> {
         } else {
             self.console.findings.take_failure()
         };
-        // A full disk must not keep a harmful broker running.
+        // The stop of a harmful broker does not need the findings.
         if !matches!(result, Ok(Next::Halt(..))) {
             saved?;
         }

@@ -11,7 +11,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::{Outputs, Site, exchange, outputs};
 
 use crate::activity::SharedTracker;
-use crate::{Expected, Origin, Store};
+use crate::{Expected, Origin, Store, Verdict};
 
 /// The environment of one check.
 pub struct Context<'a> {
@@ -63,6 +63,19 @@ impl<'a> Context<'a> {
         outputs(responses, |node, notes| {
             self.notes.push((Origin::Node(node), notes.findings))
         })
+    }
+
+    /// Runs the `rest` of a check that has a verdict. An error there must not hide the findings.
+    pub(crate) fn complete(
+        &mut self,
+        mut verdict: Verdict,
+        rest: impl FnOnce(&mut Self, &mut Verdict) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Verdict> {
+        if let Err(error) = rest(self, &mut verdict) {
+            self.notes.extend(verdict.findings);
+            return Err(error);
+        }
+        Ok(verdict)
     }
 
     /// Reports an input that could not be read.

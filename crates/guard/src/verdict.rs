@@ -76,7 +76,13 @@ impl Verdict {
     }
 
     /// Combines two verdicts. The more urgent continuation applies.
-    pub fn and(mut self, other: Verdict) -> Verdict {
+    pub(crate) fn and(mut self, other: Verdict) -> Verdict {
+        self.add(other);
+        self
+    }
+
+    /// Like [`Verdict::and`], in place.
+    pub(crate) fn add(&mut self, other: Verdict) {
         self.findings.extend(other.findings);
         if urgency(&other.next) > urgency(&self.next) {
             self.next = other.next;
@@ -84,7 +90,6 @@ impl Verdict {
         if matches!(self.next, Next::Fail(Failure::Blockers(_))) {
             self.next = self.failure();
         }
-        self
     }
 
     /// Stops the `harmful` brokers instead of only failing, if there are any.

@@ -74,15 +74,15 @@ pub fn check(context: &mut Context<'_>, extent: Extent) -> anyhow::Result<Verdic
     tracker.lock().prepare_check(context.expected);
     let is_complete = await_clients(context, &tracker, extent);
     let tracker = tracker.lock();
-    context.store().activity().write(&tracker)?;
-    if !is_complete && context.expected.goal != Goal::RollBack {
-        return Ok(Verdict {
-            findings: Vec::new(),
-            next: Next::Pause,
-        });
+    let mut verdict = Verdict {
+        findings: Vec::new(),
+        next: Next::Pause,
+    };
+    if is_complete || context.expected.goal == Goal::RollBack {
+        context.memory.has_stopped_clients = tracker.has_stopped_clients(&context.plan.manifest.accepted);
+        verdict = tracker.verdict(context.expected, extent);
     }
-    context.memory.has_stopped_clients = tracker.has_stopped_clients(&context.plan.manifest.accepted);
-    Ok(tracker.verdict(context.expected, extent))
+    context.complete(verdict, |context, _| context.store().activity().write(&tracker))
 }
 
 /// Returns the tracker of this run, after starting it if necessary.

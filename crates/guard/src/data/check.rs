@@ -31,25 +31,27 @@ pub fn record_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow:
     if brokers.iter().any(is_pending) {
         return Ok(earlier);
     }
-    let restart = Restart {
-        brokers,
-        listing: &read_segments(context, brokers)?,
-        records: &read_records(store, &context.broker_ids())?,
-    };
-    let (records, findings) = match checker(context.plan)?.record_replicas(&restart) {
-        Ok(recording) => recording,
-        Err(error) => (
-            BTreeMap::new(),
-            vec![gap("the replicas were not recorded", &error)],
-        ),
-    };
-    let verdict = judge::recording(context.expected, findings);
-    if !verdict.is_blocked() {
-        for (broker, record) in records {
-            store.pending_replicas(broker).write(&record)?;
+    context.complete(earlier, |context, verdict| {
+        let restart = Restart {
+            brokers,
+            listing: &read_segments(context, brokers)?,
+            records: &read_records(store, &context.broker_ids())?,
+        };
+        let (records, findings) = match checker(context.plan)?.record_replicas(&restart) {
+            Ok(recording) => recording,
+            Err(error) => (
+                BTreeMap::new(),
+                vec![gap("the replicas were not recorded", &error)],
+            ),
+        };
+        let own = judge::recording(context.expected, findings);
+        let is_blocked = own.is_blocked();
+        verdict.add(own);
+        for (&broker, record) in records.iter().filter(|_| !is_blocked) {
+            store.pending_replicas(broker).write(record)?;
         }
-    }
-    Ok(earlier.and(verdict))
+        Ok(())
+    })
 }
 
 /// Reports the losses that would spread. It needs no node task, which can take many seconds.
@@ -101,19 +103,25 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         .any(|finding| finding.code == Code::SegmentLost);
     let is_copy_expected =
         expected.position.is_in_hand_over() && brokers.iter().any(|&id| context.site.has_copied_data(id));
-    if !changes.restoration.leaders.is_empty() && !rebalances_leaders(plan)? {
-        changes.restoration.leaders.clear();
-    }
     let verdict = judge::comparison(expected, &restart, changes, is_copy_expected);
-    // Nothing may delay the stop of a harmful broker. A revert has its own listings.
-    if !records.is_empty() && !matches!(verdict.next, Next::Halt(..)) && !expected.is_revert() {
-        update_listing(context, listing, has_loss)?;
+    if matches!(verdict.next, Next::Halt(..)) {
+        // Nothing may delay or prevent the stop of a harmful broker.
+        return Ok(verdict);
     }
-    // After a restoration, that action passes the records.
-    if !verdict.is_blocked() && verdict.next == Next::Continue {
-        store.pass_replicas(brokers)?;
-    }
-    Ok(verdict)
+    context.complete(verdict, |context, verdict| {
+        // A revert has its own listings.
+        if !records.is_empty() && !expected.is_revert() {
+            update_listing(context, listing, has_loss)?;
+        }
+        if matches!(verdict.next, Next::Restore(_)) && !rebalances_leaders(plan)? {
+            judge::omit_elections(&mut verdict.next);
+        }
+        // After a restoration, that action passes the records.
+        if !verdict.is_blocked() && verdict.next == Next::Continue {
+            store.pass_replicas(brokers)?;
+        }
+        Ok(())
+    })
 }
 
 /// Gives `verify PLAN` the listing of `restarted` brokers, so that it sees a loss, and later its repair.

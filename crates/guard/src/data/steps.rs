@@ -47,12 +47,14 @@ pub fn record_cluster(context: &mut Context<'_>, running: &Listing) -> anyhow::R
     if verdict.is_blocked() {
         return Ok(verdict);
     }
-    store.data_result().remove()?;
-    recreate(store.data().path())?;
-    store.data().running().write(running)?;
-    let problem = record_offsets(context.plan)?;
-    record_purges(context)?;
-    Ok(verdict.and(context.expected.verdict(Origin::Step, Vec::from_iter(problem))))
+    context.complete(verdict, |context, verdict| {
+        store.data_result().remove()?;
+        recreate(store.data().path())?;
+        store.data().running().write(running)?;
+        let problem = record_offsets(context.plan)?;
+        verdict.add(context.expected.verdict(Origin::Step, Vec::from_iter(problem)));
+        record_purges(context)
+    })
 }
 
 /// Like [`record_cluster`], for a migration that was begun by hand, and whose segments no step has listed.
@@ -174,8 +176,8 @@ pub fn check_cluster(context: &mut Context<'_>) -> anyhow::Result<Verdict> {
                     gaps: comparison.gaps,
                     notices: comparison.notices,
                 };
-                store.data_result().write(&result)?;
-                return Ok(judge::cluster(expected, &result));
+                let verdict = judge::cluster(expected, &result);
+                return context.complete(verdict, |_, _| store.data_result().write(&result));
             }
             Err(error) => gap(NOT_CHECKED, &error),
         }
@@ -186,8 +188,8 @@ pub fn check_cluster(context: &mut Context<'_>) -> anyhow::Result<Verdict> {
         )
     };
     // An earlier result must not stand for a check that could not run.
-    store.data_result().remove()?;
-    Ok(expected.verdict(Origin::Step, vec![finding]))
+    let verdict = expected.verdict(Origin::Step, vec![finding]);
+    context.complete(verdict, |_, _| Ok(store.data_result().remove()?))
 }
 
 /// Returns the inputs of a check against the brokers' files in `offsets` and the recordings in `directory`.

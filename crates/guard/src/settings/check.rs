@@ -15,7 +15,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::inputs::alternatives;
 use super::started::{self, Changes, Start};
-use super::{judge, read};
+use super::{Reading, judge, read};
 use crate::{Context, Origin, Verdict};
 
 /// The time in which a broker applies a dynamic config that was changed during the check.
@@ -28,35 +28,41 @@ const PROPAGATION_DELAY: Duration = Duration::from_secs(1);
 ///
 /// Fails if a file of the plan is invalid or cannot be written.
 pub fn check_restarts(context: &mut Context<'_>, restarts: &[Restart]) -> anyhow::Result<Verdict> {
-    let (plan, expected) = (context.plan, context.expected);
-    let mut verdict = Verdict::default();
-    for (restart, mut reading) in restarts.iter().zip(read::read_restarts(context, restarts)?) {
-        let launch = reading.launch;
-        let record = context.store().settings(launch.node);
-        // A start that has not passed its comparison must not become the reference.
-        if !judge::is_unchecked(expected, restart) || !record.exists() {
-            record.write(&reading)?;
+    let readings = read::read_restarts(context, restarts)?;
+    context.complete(Verdict::default(), |context, verdict| {
+        for (restart, reading) in restarts.iter().zip(readings) {
+            verdict.add(check_restart(context, restart, reading)?);
         }
-        context.memory.read_nodes.insert(launch.node);
+        Ok(())
+    })
+}
 
-        let launches = [alternatives(expected.manifest, launch), restart.next.clone()].concat();
-        let inputs = read::inputs(context, launch.node, &launches)?;
-        let started_with = reading.is_assumed.then(|| read::started_with(plan, launch.node));
-        let started_with = started_with.transpose()?.flatten();
-        inputs.align(expected.manifest, &mut reading);
-        verdict = verdict.and(judge::restart(
-            expected,
-            restart,
-            &reading,
-            &inputs,
-            started_with.as_ref(),
-        ));
-        if matches!(expected.goal, Goal::Revert(_)) && !restart.is_interrupted && !expected.is_dry_run {
-            let findings = keep_for_undo(plan, launch, &reading.config)?;
-            verdict = verdict.and(expected.verdict(Origin::Step, findings));
-        }
+fn check_restart(
+    context: &mut Context<'_>,
+    restart: &Restart,
+    mut reading: Reading,
+) -> anyhow::Result<Verdict> {
+    let (plan, expected, launch) = (context.plan, context.expected, reading.launch);
+    let record = context.store().settings(launch.node);
+    // A start that has not passed its comparison must not become the reference.
+    if !judge::is_unchecked(expected, restart) || !record.exists() {
+        record.write(&reading)?;
     }
-    Ok(verdict)
+    context.memory.read_nodes.insert(launch.node);
+
+    let launches = [alternatives(expected.manifest, launch), restart.next.clone()].concat();
+    let inputs = read::inputs(context, launch.node, &launches)?;
+    let started_with = reading.is_assumed.then(|| read::started_with(plan, launch.node));
+    let started_with = started_with.transpose()?.flatten();
+    inputs.align(expected.manifest, &mut reading);
+    let verdict = judge::restart(expected, restart, &reading, &inputs, started_with.as_ref());
+    if !matches!(expected.goal, Goal::Revert(_)) || restart.is_interrupted || expected.is_dry_run {
+        return Ok(verdict);
+    }
+    context.complete(verdict, |_, verdict| {
+        verdict.add(expected.verdict(Origin::Step, keep_for_undo(plan, launch, &reading.config)?));
+        Ok(())
+    })
 }
 
 /// Reports the brokers that retain less than before. It needs no node task, which can take many seconds.
@@ -132,11 +138,10 @@ fn judge_changes(
     }
     pause(PROPAGATION_DELAY);
     context.observer.observe(Scope::Nodes);
-    let repeated = find(context)?;
-    Ok(if started::is_conclusive(&repeated) {
-        started::verdict(context.expected, repeated)
-    } else {
-        verdict
+    Ok(match find(context) {
+        Ok(repeated) if started::is_conclusive(&repeated) => started::verdict(context.expected, repeated),
+        // An error refutes nothing, and must not keep a harmful broker running.
+        _ => verdict,
     })
 }
 
