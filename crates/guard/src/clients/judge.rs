@@ -15,7 +15,7 @@ use crate::{Expected, Origin, Verdict};
 /// The uptime below which the counters can miss a daily job.
 const DAY_MS: i64 = 24 * 3_600_000;
 
-/// The result of [`assess`].
+/// The comparison of the evidence with the target release.
 #[derive(Debug)]
 pub struct Assessment {
     /// The failing clients, and the extent of the check. No blocker is accepted yet.
@@ -36,7 +36,7 @@ pub(crate) fn verdict(expected: Expected<'_>, assessment: Assessment) -> Verdict
 }
 
 /// Reports the clients that will fail. `files` are the brokers' original configurations.
-pub fn assess(plan: &Plan, files: &[Properties], evidence: &Evidence) -> Assessment {
+pub(crate) fn assess(plan: &Plan, files: &[Properties], evidence: &Evidence) -> Assessment {
     let mut findings = versions::findings(plan, files, evidence);
     findings.extend(failures::findings(&plan.manifest, files, evidence));
     let (mut checked, mut gaps) = (BTreeMap::new(), BTreeMap::<&str, Vec<NodeId>>::new());

@@ -23,24 +23,24 @@ const ROLLING_CODES: &[Code] = &[
 
 /// The inputs of the check.
 #[derive(Debug)]
-pub struct RestartCheck<'a> {
+pub(crate) struct RestartCheck<'a> {
     /// The plan.
-    pub manifest: &'a Manifest,
+    pub(crate) manifest: &'a Manifest,
     /// The release that the brokers run in KRaft mode.
-    pub release: Release,
+    pub(crate) release: Release,
     /// The partitions by name. Each ISR lists the replicas that a clean election can choose.
-    pub partitions: &'a BTreeMap<String, PartitionHealth>,
+    pub(crate) partitions: &'a BTreeMap<String, PartitionHealth>,
     /// The brokers' directories; empty if they were not read.
-    pub logs: &'a BTreeMap<NodeId, BrokerLogs>,
+    pub(crate) logs: &'a BTreeMap<NodeId, BrokerLogs>,
 }
 
 /// The result of the check.
 #[derive(Debug, Default)]
-pub struct RestartAssessment {
+pub(crate) struct RestartAssessment {
     /// The risks that no order prevents.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
     /// The batches in which the brokers must start; `None` to keep the order.
-    pub order: Option<Vec<Vec<NodeId>>>,
+    pub(crate) order: Option<Vec<Vec<NodeId>>>,
 }
 
 /// Fails if a risk is not accepted, and otherwise continues with the order of the starts.
@@ -71,7 +71,7 @@ pub(super) fn not_checked(error: &anyhow::Error) -> Finding {
 
 impl RestartCheck<'_> {
     /// Returns the risks of the stops or starts that follow `point`.
-    pub fn assess(&self, point: RestartPoint) -> RestartAssessment {
+    pub(crate) fn assess(&self, point: RestartPoint) -> RestartAssessment {
         let mut assessment = match point {
             RestartPoint::OfflineStart | RestartPoint::UndoStart => {
                 self.order(point, &self.marker_precedences())

@@ -21,6 +21,7 @@ mod unreplicated;
 
 pub use self::check::check;
 pub(crate) use self::hanging::OpenTransactions;
-pub use self::judge::{RestartAssessment, RestartCheck, unknown};
+pub(crate) use self::judge::RestartCheck;
+pub use self::judge::unknown;
 pub use self::markers::SKIPS_MARKERS_SINCE;
 pub(crate) use self::markers::hanging_problem;

@@ -10,6 +10,7 @@ use kraft_bridge_plan::sequencer::testing::manifest;
 use kraft_bridge_plan::{Manifest, Method};
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
+use super::judge::RestartAssessment;
 use super::*;
 use crate::verdict::tests::Run;
 

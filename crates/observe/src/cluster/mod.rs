@@ -56,6 +56,8 @@ use self::zookeeper::Zookeeper;
 
 /// The start of the problem for an unreachable node, which its id follows.
 pub const UNREACHABLE: &str = "cannot connect to node";
+/// The number of observations after which the partitions count as unknown.
+const OBSERVATIONS_MAX: usize = 5;
 /// Time that the first observation waits for each new connection.
 const FIRST_WAIT: Duration = Duration::from_secs(5);
 /// Time that later observations wait for a new connection.
@@ -226,10 +228,10 @@ impl Observer {
     ///
     /// # Errors
     ///
-    /// Fails if five observations lack the partitions.
+    /// Fails if several observations lack the partitions.
     pub fn observe_partitions(&mut self) -> anyhow::Result<ClusterHealth> {
         let mut problems = Vec::new();
-        for _ in 0..5 {
+        for _ in 0..OBSERVATIONS_MAX {
             let observation = self.observe(Scope::Partitions);
             match observation.health {
                 Some(health) if health.partitions.is_some() => return Ok(health),

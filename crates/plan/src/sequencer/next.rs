@@ -82,15 +82,6 @@ impl Next {
     }
 }
 
-impl From<Result<(), String>> for Next {
-    fn from(result: Result<(), String>) -> Next {
-        result.map_or_else(
-            |problem| Next::Retry(Failure::Other(problem)),
-            |()| Next::Continue,
-        )
-    }
-}
-
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -9,11 +9,20 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::journal::Event;
 pub use super::step::{Group, Setup};
-use super::{Action, Entry, Launch, situation};
+use super::{Action, Entry, Failure, Launch, Next, situation};
 use crate::{Form, Manifest, Method, Node, Upgrade};
 
 /// The time for which an action that has timed out can still take effect.
 pub const LATE_EFFECT_PERIOD: Duration = situation::LATE_EFFECT_PERIOD;
+
+impl From<Result<(), String>> for Next {
+    fn from(result: Result<(), String>) -> Next {
+        result.map_or_else(
+            |problem| Next::Retry(Failure::Other(problem)),
+            |()| Next::Continue,
+        )
+    }
+}
 
 impl Entry {
     /// Returns the launches that this entry starts, or has found running.

@@ -187,14 +187,16 @@ impl Cluster {
     }
 }
 
-/// Returns a driver that is ready for a run of `goal`.
-fn before(method: Method, goal: Goal) -> Driver {
-    let mut driver = Driver::standard(method);
-    if goal != Goal::Migrate {
-        driver.answer = goal == REVERT;
-        driver.run(Goal::Migrate).unwrap();
-    }
-    driver
+/// Returns a driver before a migration, a rollback and a revert of each method.
+fn runs() -> impl Iterator<Item = (Driver, Method, Goal)> {
+    iproduct!(METHODS, [Goal::Migrate, Goal::RollBack, REVERT]).map(|(method, goal)| {
+        let mut driver = Driver::standard(method);
+        if goal != Goal::Migrate {
+            driver.answer = goal == REVERT;
+            driver.run(Goal::Migrate).unwrap();
+        }
+        (driver, method, goal)
+    })
 }
 
 /// Returns the recordings, stops and comparisons of broker 1.
@@ -248,8 +250,7 @@ fn failed_comparison_is_repeated_with_the_same_record() {
 
 #[test]
 fn loss_that_cannot_spread_ends_only_a_migration() {
-    for (method, goal) in iproduct!(METHODS, [Goal::Migrate, Goal::RollBack, REVERT]) {
-        let mut driver = before(method, goal);
+    for (mut driver, method, goal) in runs() {
         driver
             .cluster
             .data
@@ -276,8 +277,7 @@ fn loss_that_cannot_spread_ends_only_a_migration() {
 #[test]
 fn restoration_is_journaled_before_it_runs_and_survives_a_kill() {
     let is_restoration = |effect: &Effect| matches!(effect, Effect::Execute(Action::Restore(_)));
-    for (method, goal) in iproduct!(METHODS, [Goal::Migrate, Goal::RollBack, REVERT]) {
-        let mut driver = before(method, goal);
+    for (mut driver, method, goal) in runs() {
         driver.cluster.data.at_start.insert(NodeId(2), Damage::Checkpoint);
         driver.kill_before = Some(
             |effect| matches!(effect, Effect::Execute(Action::Restore(restoration)) if !restoration.log_starts.is_empty()),
@@ -310,8 +310,7 @@ fn preferred_leaders_return_after_each_rolling_restart() {
 
 #[test]
 fn spreading_loss_stops_the_broker_in_every_goal() {
-    for (method, goal) in iproduct!(METHODS, [Goal::Migrate, Goal::RollBack, REVERT]) {
-        let mut driver = before(method, goal);
+    for (mut driver, method, goal) in runs() {
         driver
             .cluster
             .data
