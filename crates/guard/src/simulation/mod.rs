@@ -1,4 +1,4 @@
-//! Runs the sequencer and the rules of the guards against a model of a cluster, with a seeded RNG and a virtual clock.
+//! Runs the sequencer and the guards' rules for a restart against a model of a cluster, with a seeded RNG and a virtual clock.
 //!
 //! `cluster` is the model, `actions` applies actions to it and checks the invariants, and `driver` plays
 //! `apply` and its operator, and injects the faults. `revert` adds the model of a revert, and `change`

@@ -1,4 +1,4 @@
-//! Runs the real rules of every guard. Each module has a model of what its guard reads, and the tests for its faults.
+//! Runs the real rules of every guard. Each module has a model of what its guard reads, and can have tests for its faults.
 
 mod activity;
 mod addresses;
@@ -83,7 +83,15 @@ impl Driver {
             Check::RecordReplicas(brokers) => cluster.record_replicas(expected, brokers),
             Check::LogStarts(brokers) => cluster.check_log_starts(expected, brokers),
             Check::Replicas(brokers) => cluster.check_replicas(expected, brokers),
-            _ => return None,
+            Check::Edits
+            | Check::Unstarted
+            | Check::Programs(_)
+            | Check::Capture
+            | Check::Parity
+            | Check::Takeover
+            | Check::RevertConfigs
+            | Check::TopicConfigs { .. }
+            | Check::Prepared(_) => return None,
         };
         Some(self.report(verdict))
     }

@@ -7,13 +7,16 @@
 //! ```
 //!
 //! The stop, the start and the restoration are actions, which are journaled before they run. A check changes no node.
+//! The other moments are outside of a restart. The gates in `rolling.rs` precede the checks: a stop waits until the other
+//! brokers are live, and until it takes no partition below `min.insync.replicas` that waiting could save.
 //!
 //! At each [`Moment`], the sequencer runs the first row whose condition holds, unless its check has passed and is still
 //! valid. It then observes the cluster and decides again, until no row is due. The results are not journaled, so a
 //! resumed run repeats the checks.
 //!
 //! A row with `check` declares a [`Check`], and one with `again` repeats it and shares its results. The argument and the
-//! condition are methods in `conditions.rs`. `src/apply/checks.rs` has the function that runs each check.
+//! condition are methods in `conditions.rs`. `src/apply/checks.rs` has the function that runs each check. The guard
+//! `clients` runs with `Settings`, and `addresses` runs once, in the first step with a task.
 //!
 //! `docs/reference/checks.md` is generated from the table.
 
