@@ -2,10 +2,9 @@
 
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_plan::sequencer::testing::Setup;
 use kraft_bridge_plan::sequencer::{
     Action, ApacheProcess, Check, Effect, Ending, Failure, Goal, Input, Launch, MigrationState, Next,
-    Operation, Rejection, Remedy, Task,
+    Operation, Rejection, Remedy, Setup, Task,
 };
 use kraft_bridge_plan::{ControllerKind, Method, Program, Stage};
 use kraft_bridge_protocol::{NodeId, Offset};

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_health::{BrokerMode, Phase};
-use kraft_bridge_plan::sequencer::testing::{Group, Setup};
-use kraft_bridge_plan::sequencer::{Action, Goal, Launch, Remedy};
+use kraft_bridge_plan::sequencer::{Action, Goal, Group, Launch, Remedy, Setup};
 use kraft_bridge_plan::{Method, Node, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 

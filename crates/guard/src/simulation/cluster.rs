@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase};
-use kraft_bridge_plan::sequencer::testing::{Group, Setup};
-use kraft_bridge_plan::sequencer::{CaughtUp, ControllerState, Followers, Launch, Observation, Scope};
+use kraft_bridge_plan::sequencer::{
+    CaughtUp, ControllerState, Followers, Group, Launch, Observation, Scope, Setup,
+};
 use kraft_bridge_plan::{Manifest, Method, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 

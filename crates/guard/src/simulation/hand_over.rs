@@ -1,7 +1,6 @@
 //! The restarts that end a migration of containers.
 
-use kraft_bridge_plan::sequencer::testing::Setup;
-use kraft_bridge_plan::sequencer::{Action, Ending, Goal, Operation};
+use kraft_bridge_plan::sequencer::{Action, Ending, Goal, Operation, Setup};
 
 use super::Scenario;
 use super::driver::{Driver, Fault};

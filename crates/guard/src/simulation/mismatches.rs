@@ -1,8 +1,7 @@
 //! Clusters that were changed without the plan, and journals that do not fit it.
 
 use kraft_bridge_health::{BrokerMode, Phase};
-use kraft_bridge_plan::sequencer::testing::Setup;
-use kraft_bridge_plan::sequencer::{Ending, Goal, Launch, Rejection, position};
+use kraft_bridge_plan::sequencer::{Ending, Goal, Launch, Rejection, Setup, position};
 use kraft_bridge_plan::{Method, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 

@@ -2,8 +2,9 @@
 
 use kraft_bridge_health::PartitionHealth;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::sequencer::testing::Group;
-use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Goal, Observation, Operation, Progress, Task};
+use kraft_bridge_plan::sequencer::{
+    Action, Effect, Ending, Goal, Group, Observation, Operation, Progress, Task,
+};
 
 use super::actions::Violation;
 use super::cluster::Topic;

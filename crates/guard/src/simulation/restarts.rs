@@ -1,9 +1,9 @@
 //! A platform that evicts pods, and a service manager that restarts crashed nodes, during a run.
 
 use itertools::iproduct;
-use kraft_bridge_plan::sequencer::testing::Group;
 use kraft_bridge_plan::sequencer::{
-    Check, Effect, Goal, Input, Launch, NodeState, NodeStates, ProcessReport, ProcessReports, StartReport,
+    Check, Effect, Goal, Group, Input, Launch, NodeState, NodeStates, ProcessReport, ProcessReports,
+    StartReport,
 };
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;

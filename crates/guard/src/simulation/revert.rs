@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_plan::sequencer::testing::Group;
-use kraft_bridge_plan::sequencer::{Launch, RevertOperation, RevertTask};
+use kraft_bridge_plan::sequencer::{Group, Launch, RevertOperation, RevertTask};
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;

@@ -3,10 +3,9 @@
 use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::restart::RestartPoint;
-use kraft_bridge_plan::sequencer::testing::Setup;
 use kraft_bridge_plan::sequencer::testing::manifest;
 use kraft_bridge_plan::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Operation, Rejection, RevertOperation, RevertTask, Task,
+    Action, Effect, Ending, Entry, Goal, Operation, Rejection, RevertOperation, RevertTask, Setup, Task,
 };
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::NodeId;

@@ -70,5 +70,6 @@ pub use remedy::Remedy;
 pub use row::{Capture, Row};
 pub use schedule::{Check, Extent};
 pub use stalled::{CaughtUp, Followers};
+pub use step::{Group, Setup};
 pub use table::{Operation, RevertOperation, RevertTask, Task};
 pub use timeline::{Milestone, MilestoneKind, Outage, Timeline};

@@ -8,7 +8,6 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::journal::Event;
-pub use super::step::{Group, Setup};
 use super::{Action, Entry, Failure, Launch, Next, situation};
 use crate::{Form, Manifest, Method, Node, Upgrade};
 
