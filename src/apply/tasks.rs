@@ -71,6 +71,7 @@ impl<'a> Driver<'a> {
             Task::CheckUnstarted => self.send(nodes, |_| task::CheckUnstarted).map(drop),
             Task::CheckKraft => self.send(nodes, |_| task::CheckKraft).map(drop),
             Task::Format => self.send(nodes, |_| task::Format).map(drop),
+            Task::ForceRecovery => self.send(nodes, |_| task::ForceRecovery).map(drop),
             Task::Undo => self.send(nodes, |_| task::Undo).map(drop),
             Task::StartProbe
             | Task::Connect

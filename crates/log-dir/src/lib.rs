@@ -44,6 +44,7 @@ mod producers;
 mod readers;
 mod recording;
 mod records;
+pub mod recovery;
 mod replica_name;
 pub mod revert;
 mod samples;

@@ -25,6 +25,8 @@ use super::step::FileChange;
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Checkpoint file with the high watermarks of a log directory's replicas.
 pub const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+/// The offset up to which each log is flushed. A clean shutdown writes the log end offsets.
+pub(crate) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 /// Index cache of tiered storage: the only non-replica directory that Kafka accepts.
 pub(super) const REMOTE_INDEX_CACHE: &str = "remote-log-index-cache";
 

@@ -12,6 +12,11 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the broker was not shut down cleanly",
         impact: "if its host also crashed, it may have lost recent messages that the cluster assumes it has",
         fix: "start it after the other brokers; Kafka recovers every log at startup, which takes a while";
+    RecoveryForced = "recovery-forced", Warning,
+        summary: "a failed start has left logs open, but the directory was marked as cleanly shut down",
+        impact: "the marker is removed, so the next start recovers the logs, which can take long. With the marker, \
+            retention would have deleted recent records",
+        fix: "do not restore .kafka_cleanshutdown, and do not interrupt the recovery";
     MetaPropertiesMissing = "meta-properties-missing", Blocker(INVALID_DIRECTORY),
         summary: "a log directory has replicas, but no meta.properties",
         impact: "the owner of the replicas is unknown",

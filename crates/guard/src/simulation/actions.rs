@@ -26,6 +26,8 @@ pub(super) enum Violation {
     MissingParity,
     /// A node was started with directories that are not valid for its stage.
     UnpreparedStart,
+    /// A broker was started with the marker of a clean shutdown, although its last start has left logs open.
+    UnrecoveredStart,
     /// A node was started while its previous process existed.
     DoubleStart,
     /// A broker was started in a mode that the phase does not support.
@@ -177,6 +179,10 @@ impl Cluster {
     fn start(&mut self, launch: Launch) {
         let Launch { node, stage, .. } = launch;
         self.check(!self.processes.contains_key(&node), Violation::DoubleStart);
+        self.check(
+            !self.restarts.unclosed.contains(&node),
+            Violation::UnrecoveredStart,
+        );
         self.check_start_in_revert(launch);
         self.check_addresses(node);
         self.check(self.settings.is_kept(launch), Violation::LostSetting);
@@ -221,6 +227,9 @@ impl Cluster {
     /// Creates a process without checking the invariants, as an operator could.
     pub(super) fn boot(&mut self, launch: Launch) {
         if self.broken == Some((launch.node, launch.stage)) {
+            if self.is_broker(launch.node) && launch.stage.mode() != BrokerMode::Kraft {
+                self.restarts.unclosed.insert(launch.node);
+            }
             return;
         }
         self.has_valid_capture &= launch.stage.mode() != BrokerMode::Zookeeper;
@@ -255,7 +264,10 @@ impl Cluster {
                     self.phase = Phase::Zookeeper;
                 }
             }
-            Task::Join if self.is_broker(node) => return,
+            Task::Join | Task::ForceRecovery if self.is_broker(node) => {
+                self.restarts.unclosed.remove(&node);
+                return;
+            }
             Task::Join => {
                 self.check(
                     self.prepared.contains(&node) || self.leader.is_some(),

@@ -1,5 +1,7 @@
 //! A platform that evicts pods, and a service manager that restarts crashed nodes, during a run.
 
+use std::collections::BTreeSet;
+
 use itertools::iproduct;
 use kraft_bridge_plan::sequencer::{
     Check, Effect, Goal, Group, Input, Launch, NodeState, NodeStates, ProcessReport, ProcessReports,
@@ -22,6 +24,8 @@ pub(super) struct RestartModel {
     pub(super) is_watched: bool,
     /// True if every lookup finds another process.
     pub(super) is_looping: bool,
+    /// The brokers whose failed start has left logs open.
+    pub(super) unclosed: BTreeSet<NodeId>,
     /// The node that restarts during the first sleep or check from this index in the effects on.
     next: Option<(usize, NodeId)>,
     current: Option<Restart>,
@@ -185,6 +189,30 @@ fn exit_at_the_start_fails_the_step_without_a_timeout() {
 
         driver.cluster.broken = None;
         driver.assert_migrates();
+    }
+}
+
+#[test]
+fn failed_start_is_followed_by_a_recovery_in_every_direction() {
+    let cases = [
+        (Method::Online, Goal::Migrate, Stage::Migration),
+        (Method::Online, Goal::RollBack, Stage::Migration),
+        (Method::Offline, Goal::RollBack, Stage::Original),
+    ];
+    for ((method, goal, stage), is_watched) in iproduct!(cases, [true, false]) {
+        let mut driver = match goal {
+            Goal::Migrate => Driver::standard(method),
+            _ => Driver::paused(&Scenario::standard(method)),
+        };
+        driver.cluster.restarts.is_watched = is_watched;
+        driver.cluster.broken = Some((NodeId(2), stage));
+
+        driver.fail(goal);
+
+        // A run that has seen the exit also protects a start by hand.
+        assert_eq!(driver.cluster.restarts.unclosed.is_empty(), is_watched);
+        driver.cluster.broken = None;
+        driver.assert_reaches(goal);
     }
 }
 

@@ -6,11 +6,13 @@ use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_health::BrokerLogs;
 use kraft_bridge_log_dir::listing::{BrokerListing, list_segments};
+use kraft_bridge_log_dir::recovery::{find_unclosed, force_recovery};
 use kraft_bridge_log_dir::{SegmentSamples, read_logs};
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
 use serde::{Deserialize, Serialize};
 
+use super::process;
 use super::runner::Runner;
 use crate::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
 
@@ -42,6 +44,22 @@ impl Runner<'_> {
 
     pub(super) fn read_producers(&self) -> anyhow::Result<BrokerLogs> {
         Ok(read_logs(&self.load(Stage::Final)?.log_dirs, true)?)
+    }
+
+    pub(super) fn force_recovery(&mut self) -> anyhow::Result<()> {
+        let config = self.load(Stage::Final)?;
+        for directory in &config.log_dirs {
+            if let Some(replica) = find_unclosed(directory)? {
+                process::require_stopped(&config, process::EXIT_TIMEOUT)?;
+                force_recovery(directory)?;
+                let problem = format!(
+                    "the last start of broker {} has not closed {replica}",
+                    self.node.id
+                );
+                self.report(vec![Code::RecoveryForced.at_file(directory, problem)])?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn check_kraft(&mut self) -> anyhow::Result<()> {

@@ -55,6 +55,10 @@ impl Runner<'_> {
             Some(_) => directories::first_entry(&config)?.is_some(),
             None => directories::is_formatted(&config, &manifest.cluster_id)?,
         };
+        if is_formatted && self.node.broker.is_some() {
+            // The operator or a service manager may have tried to start it.
+            self.force_recovery()?;
+        }
         if !is_formatted && may_format {
             directories::check_access(&config, rustix::process::geteuid())?;
             // A follower ignores its bootstrap records, so the final file, which needs no ZooKeeper, fits every phase.

@@ -24,6 +24,8 @@ use rustix::fs::{CWD, major, minor};
 
 use crate::kafka::process::{KafkaProcess, is_program, user};
 
+/// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
+pub(super) const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The size limit of a configuration file that a process names.
 const CONFIG_BYTES_MAX: u64 = 4 << 20;
 

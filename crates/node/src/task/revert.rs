@@ -24,8 +24,6 @@ use super::{BLOCKED, Recorded, directories, process};
 use crate::revert::MetadataExport;
 use crate::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 
-/// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
-const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Files in each log directory that a broker rewrites whenever it runs, in either mode.
 const REWRITTEN_FILES: [&str; 2] = [".kafka_cleanshutdown", "replication-offset-checkpoint"];
 
@@ -75,7 +73,7 @@ impl Runner<'_> {
     }
 
     pub(super) fn export_final(&self, input: RevertInput) -> anyhow::Result<(Stamps, Option<String>)> {
-        process::require_stopped(&self.load(input.stage)?, EXIT_TIMEOUT)?;
+        process::require_stopped(&self.load(input.stage)?, process::EXIT_TIMEOUT)?;
         let stamps = self.stamps(input)?;
         let export = self.node.controller.is_some().then(|| self.export(input));
         Ok((stamps, export.transpose()?))
@@ -138,7 +136,7 @@ impl Runner<'_> {
     pub(super) fn export_log(&self, is_final: bool) -> anyhow::Result<Option<MetadataExport>> {
         let config = &self.load(Stage::Migration)?;
         if is_final {
-            process::require_stopped(config, EXIT_TIMEOUT)?;
+            process::require_stopped(config, process::EXIT_TIMEOUT)?;
         }
         directories::is_formatted(config, &self.plan.manifest.cluster_id)?
             .then(|| MetadataExport::read(config))

@@ -62,6 +62,7 @@ tasks! {
     ListSegments = ListSegments: list_segments() -> Option<BrokerListing>;
     Format = Format: format() -> ();
     Join = Join: join(may_format: bool) -> Content;
+    ForceRecovery = ForceRecovery: force_recovery() -> ();
     CheckKraft = CheckKraft: check_kraft() -> ();
     Undo = Undo: undo() -> ();
     SetMarker = SetMarker: set_marker(is_present: bool) -> ();

@@ -48,6 +48,9 @@ pub(super) struct History {
     pub(super) restarted_half: Option<(Timestamp, Vec<NodeId>)>,
     /// The nodes that were started after the confirmation of the hand-over.
     pub(super) handed_over: BTreeSet<NodeId>,
+    /// The brokers that were started in ZooKeeper or migration mode, and were neither ready nor had
+    /// [`Task::ForceRecovery`] since.
+    pub(super) unready: BTreeSet<NodeId>,
     pub(super) attempt: Attempt,
     pub(super) revert: Option<Revert>,
 }
@@ -78,6 +81,7 @@ impl History {
             stuck: None,
             restarted_half: None,
             handed_over: BTreeSet::new(),
+            unready: BTreeSet::new(),
             attempt: Attempt::default(),
             revert: None,
         };
@@ -243,6 +247,9 @@ impl History {
             Event::Succeeded => match self.in_doubt.take() {
                 Some(Action::Stop(nodes)) => self.set(&nodes, Process::Stopped),
                 Some(Action::Run(Task::Undo, nodes)) => self.attempt.written.retain(|id| !nodes.contains(id)),
+                Some(Action::Run(Task::ForceRecovery, nodes)) => {
+                    self.unready.retain(|id| !nodes.contains(id))
+                }
                 _ => {}
             },
             Event::Failed { .. } => {
@@ -411,6 +418,10 @@ impl History {
                 for launch in launches {
                     self.set(&[launch.node], Process::Starting { since, has_failed });
                     self.launches.insert(launch.node, *launch);
+                    let is_broker = manifest.brokers().any(|node| node.id == launch.node);
+                    if is_broker && launch.stage.mode() != BrokerMode::Kraft {
+                        self.unready.insert(launch.node);
+                    }
                     self.stuck.take_if(|node| *node == launch.node);
                     self.outdated.retain(|node| *node != launch.node);
                     if self.migration.has_confirmed_hand_over() {
@@ -443,6 +454,9 @@ impl History {
     }
 
     pub(super) fn set(&mut self, nodes: &[NodeId], process: Process) {
+        if process == Process::Ready {
+            self.unready.retain(|id| !nodes.contains(id));
+        }
         self.processes.extend(nodes.iter().map(|&node| (node, process)));
     }
 }

@@ -174,6 +174,19 @@ impl Situation<'_> {
         }
     }
 
+    /// Returns `decision`, or the task that must precede it because it starts a broker after a failed start.
+    pub(super) fn recover_first(&self, decision: Decision) -> Decision {
+        let Decision::Execute(Action::Start(launches), _) = &decision else {
+            return decision;
+        };
+        let starting = launches.iter().map(|launch| launch.node);
+        let unready = Vec::from_iter(starting.filter(|node| self.history.unready.contains(node)));
+        if unready.is_empty() {
+            return decision;
+        }
+        Decision::Execute(Action::Run(Task::ForceRecovery, unready), Vec::new())
+    }
+
     fn run(&self, task: Task, group: Group) -> Decision {
         let mut nodes = group.ids(self.manifest);
         nodes.retain(|node| task != Task::Undo || self.history.attempt.written.contains(node));

@@ -68,8 +68,10 @@ steps! {
     Format = "format" => change("Format the controllers")
         .details("Their log directories must be empty."),
     /// A node that was found down: format its directories if they are empty. That fails unless the other nodes
-    /// have its data.
+    /// have its data. For a broker, it includes `ForceRecovery`.
     Join = "join" => change("Format the nodes that have lost their directories"),
+    /// A stopped broker whose last start may have failed: remove the marker of a clean shutdown if logs were left open.
+    ForceRecovery = "force-recovery" => change("Make Kafka recover the logs that a failed start has left open"),
     /// Online, a running broker during dual write: check that it can run in KRaft mode.
     CheckKraft = "check-kraft" => check("Check that the brokers can run in KRaft mode")
         .details("This changes nothing.")

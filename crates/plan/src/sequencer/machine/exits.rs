@@ -8,12 +8,12 @@ use std::time::Duration;
 use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 
-use super::Sequencer;
+use super::{Pending, Sequencer};
 use crate::sequencer::gates::{named, select};
 use crate::sequencer::history::Process;
 use crate::sequencer::journal::Event;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{Failure, NodeState, Observation, StartReport};
+use crate::sequencer::{Action, Failure, Next, NodeState, Observation, StartReport, Task};
 
 /// The time that a service manager has to create any process, after the executor has returned.
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(25);
@@ -118,11 +118,38 @@ impl Sequencer {
             .copied()
             .filter(|&id| self.is_starting(id))
             .collect_vec();
+        let unready = select(&nodes, |id| self.history.unready.contains(&id));
         if !nodes.is_empty() {
             self.record(Event::Exited { nodes });
         }
-        self.fail(Failure::Other(exits.values().join("\n")));
+        let exits = exits.values().join("\n");
+        if unready.is_empty() {
+            self.fail(Failure::Other(exits));
+        } else {
+            // The next start can be that of a service manager or of the operator, as soon as the cause is removed.
+            self.execute_after_exit(Action::Stop(unready), exits);
+        }
         ControlFlow::Break(())
+    }
+
+    fn execute_after_exit(&mut self, action: Action, exits: String) {
+        self.execute(action.clone());
+        self.pending = Pending::AfterExit(action, exits);
+    }
+
+    /// Continues after the stop of the brokers that have exited, and after the task that follows it.
+    pub(super) fn handle_after_exit(&mut self, action: Action, exits: String, result: &Next) {
+        self.record_result(result);
+        match (result.failure(), action) {
+            (None, Action::Stop(brokers)) => {
+                self.execute_after_exit(Action::Run(Task::ForceRecovery, brokers), exits);
+            }
+            (None, _) => self.fail(Failure::Other(exits)),
+            (Some(failure), _) => self.fail(Failure::Other(format!(
+                "{exits}\nIts logs may be damaged, and could not be marked for recovery: {failure}\nStart it only \
+                 with the command below. Any other start can DELETE RECENT MESSAGES"
+            ))),
+        }
     }
 }
 

@@ -52,6 +52,8 @@ enum Pending {
     Execute(Action),
     /// The stop that ends a run.
     Halt(Box<Halt>),
+    /// An action that makes the next start safe, before the run fails with this description of the exits.
+    AfterExit(Action, String),
     Check,
     Confirm,
     Sleep(Scope),
@@ -233,6 +235,9 @@ impl Sequencer {
             (Pending::Execute(action), Input::Executed(next)) => self.handle_action(action, next),
             (Pending::Check, Input::Executed(next)) => self.handle_check(next),
             (Pending::Halt(halt), Input::Executed(next)) => self.handle_halt(halt, &next),
+            (Pending::AfterExit(action, exits), Input::Executed(next)) => {
+                self.handle_after_exit(action, exits, &next)
+            }
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
@@ -271,7 +276,8 @@ impl Sequencer {
             {
                 return Ok(());
             }
-            let decision = self.situation(observation).decide(step)?;
+            let situation = self.situation(observation);
+            let decision = situation.recover_first(situation.decide(step)?);
             if self.check_before(&decision, observation)?.is_break() {
                 return Ok(());
             }

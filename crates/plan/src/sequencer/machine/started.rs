@@ -47,12 +47,17 @@ impl Sequencer {
 
     pub(super) fn handle_halt(&mut self, mut halt: Box<Halt>, result: &Next) {
         halt.stop_failure = result.failure().cloned();
-        self.record(match &halt.stop_failure {
+        self.record_result(result);
+        self.fail(Failure::Halted(halt));
+    }
+
+    /// Records the result of an action that ends the run either way.
+    pub(super) fn record_result(&mut self, result: &Next) {
+        self.record(match result.failure() {
             Some(failure) => Event::Failed {
                 problem: failure.to_string(),
             },
             None => Event::Succeeded,
         });
-        self.fail(Failure::Halted(halt));
     }
 }
