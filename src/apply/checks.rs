@@ -1,7 +1,9 @@
 //! Runs the checks of the sequencer's schedule, and reports their findings.
 
 use itertools::Itertools;
-use kraft_bridge_guard::{Context, Expected, Verdict, activity, clients, data, settings, transactions};
+use kraft_bridge_guard::{
+    Context, Expected, Verdict, activity, clients, clocks, data, settings, transactions,
+};
 use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_plan::sequencer::{Check, Goal, Next, Progress, Restart, RevertTask, Task};
 use kraft_bridge_protocol::NodeId;
@@ -24,6 +26,7 @@ impl Driver<'_> {
             Check::Retention(launches) => self.guard(|context| settings::check_retention(context, &launches)),
             Check::Started(launches) => self.guard(|context| settings::check_started(context, &launches)),
             Check::Transactions(point) => self.guard(|context| Ok(transactions::check(context, point))),
+            Check::Clocks(brokers) => self.guard(|context| clocks::check(context, &brokers)),
             Check::Activity(extent) => self.guard(|context| activity::check(context, extent)),
             Check::RecordReplicas(brokers) => self.guard(|context| {
                 // This is no step, because a rollback can be abandoned only until its first step has finished.

@@ -82,6 +82,7 @@ impl<'a> Driver<'a> {
             | Task::SetMarker
             | Task::ExportLog
             | Task::FindProcess
+            | Task::ReadClock
             | Task::ReadSettings => bail!("internal error: {task:?} is not a step"),
         }
     }

@@ -12,6 +12,7 @@
 pub mod activity;
 pub mod addresses;
 pub mod clients;
+pub mod clocks;
 mod context;
 pub mod data;
 mod restore;

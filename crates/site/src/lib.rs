@@ -114,6 +114,8 @@ pub struct Capabilities {
     pub reports_exits: bool,
     /// True if a node's configuration file outlives its process.
     pub keeps_files: bool,
+    /// True if all nodes run on one machine.
+    pub has_one_clock: bool,
 }
 
 impl Capabilities {
@@ -123,6 +125,7 @@ impl Capabilities {
         runs_remote_tasks: true,
         reports_exits: false,
         keeps_files: true,
+        has_one_clock: false,
     };
 }
 

@@ -32,6 +32,16 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "the new release gets only the jars with a class that the settings name, so a plugin may lack a library",
         fix: "run `kraft-bridge rehearse`. If a jar is needed, add it to `libs` in the archive, and pass that to \
             `kraft-bridge plan --refresh PLAN --kafka-archive FILE`";
+    ClockDiffers = "clock-differs", Blocker(ByCode),
+        summary: "the clock of a broker's host differs from the others' by more than 5 minutes",
+        impact: "retention would delete records too early, on all replicas",
+        fix: "correct that host's clock, for example with `chronyc makestep`, and run the command again. If this host's \
+            clock is the wrong one, correct that";
+    ClockNotChecked = "clock-not-checked", Warning,
+        summary: "the clock of a broker's host could not be read",
+        impact: "with a wrong clock, retention would delete records too early",
+        fix: "compare the output of `date -u` on the brokers' hosts",
+        is_inconclusive: true;
     HostNotCleanedUp = "host-not-cleaned-up", Warning,
         summary: "the temporary files of the migration were not removed from a host",
         impact: "a reboot of that host can start ZooKeeper or an obsolete controller",

@@ -17,11 +17,10 @@ use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule};
 use super::fetch::{Fetcher, Results, by_partition, by_topic};
 use super::live::{FetchError, Fetched, LiveCluster, LiveReplica, Retention, get};
+use crate::clocks::judge::SKEW_MS_MAX;
 
 /// The time that a [`Retained`] record has left when it is chosen, in milliseconds.
 const LIFETIME_MS: i64 = 24 * 60 * 60 * 1000;
-/// The tolerated difference between this host's clock and a broker's, in milliseconds.
-const CLOCK_SKEW_MS: i64 = 5 * 60 * 1000;
 
 /// The first record of a partition that is not about to expire. Both fields are −1 if there is none.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -47,7 +46,7 @@ impl Retention {
             && !self.is_tiered
             && self
                 .milliseconds
-                .is_none_or(|limit| age < limit - CLOCK_SKEW_MS.min(limit / 16))
+                .is_none_or(|limit| age < limit - SKEW_MS_MAX.min(limit / 16))
             && self.bytes.is_none_or(is_below)
     }
 }

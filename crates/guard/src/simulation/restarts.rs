@@ -122,6 +122,7 @@ impl Driver {
                 Check::Retention(_)
                 | Check::LogStarts(_)
                 | Check::Started(_)
+                | Check::Clocks(_)
                 | Check::RecordReplicas(_)
                 | Check::Replicas(_),
             ) => false,

@@ -72,6 +72,10 @@ impl Runner<'_> {
         Ok(Found { report, logs })
     }
 
+    pub(super) fn read_clock(&self) -> anyhow::Result<Timestamp> {
+        Ok(wall())
+    }
+
     fn trace(
         &self,
         start: &mut WatchedStart,

@@ -3,6 +3,7 @@
 use kraft_bridge_health::BrokerLogs;
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_plan::sequencer::{RevertTask, Task};
+use kraft_bridge_protocol::Timestamp;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -68,6 +69,7 @@ tasks! {
     SetMarker = SetMarker: set_marker(is_present: bool) -> ();
     FindProcess = FindProcess: find_process(start: Option<WatchedStart>) -> Found;
     ReadSettings = ReadSettings: read_settings(last_command_line: Option<CommandLine>) -> ProcessConfig;
+    ReadClock = ReadClock: read_clock() -> Timestamp;
     ExportLog = ExportLog: export_log(is_final: bool) -> Option<MetadataExport>;
     Export = Revert(Export): export(revert: RevertInput) -> String;
     CheckRevert = Revert(Check): check_revert(revert: RevertInput) -> Vec<DirectoryChanges>;

@@ -84,6 +84,8 @@ steps! {
     FindProcess = "find-process" => check("Look for the processes of the nodes"),
     /// Any node: read the command line and the configuration file of its process.
     ReadSettings = "read-settings" => Task::FindProcess.row(),
+    /// A broker: return the time on its host.
+    ReadClock = "read-clock" => check("Read the clocks"),
     /// A broker: if it was once reverted, write or remove the file that keeps it in ZooKeeper mode.
     SetMarker = "set-marker" => change("Update the marker of an earlier revert"),
     /// An Apache Kafka controller, in a rollback: export its metadata, if it has a log.

@@ -45,6 +45,11 @@ pub struct TaskContainer {
 /// A Compose project or a StatefulSet. The platform itself stores what each node is to run, so every method can be
 /// repeated after an interruption, and none depends on `PLAN/state`. No method deletes a volume or a claim.
 pub trait Platform: Sync {
+    /// Returns true if all containers run on one machine.
+    fn has_one_clock(&self) -> bool {
+        false
+    }
+
     /// Lists the running containers that may be brokers.
     fn candidates(&self) -> anyhow::Result<Vec<Candidate>>;
 

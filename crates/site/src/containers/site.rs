@@ -110,6 +110,7 @@ impl Site for Containers<'_> {
             reports_exits: true,
             // The file of a stopped container is gone, and its path may lead to the sample file of an image.
             keeps_files: false,
+            has_one_clock: self.deployment.location.platform().has_one_clock(),
             ..Capabilities::HOSTS
         }
     }

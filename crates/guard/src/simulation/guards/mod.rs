@@ -3,6 +3,7 @@
 mod activity;
 mod addresses;
 mod clients;
+mod clocks;
 mod data;
 mod settings;
 mod transactions;
@@ -11,6 +12,7 @@ use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_plan::sequencer::{
     Action, Check, Ending, Extent, Failure, Goal, Next, Operation, Position, Task,
 };
+use kraft_bridge_protocol::NodeId;
 
 use self::activity::ActivityModel;
 pub(super) use self::data::DataModel;
@@ -27,6 +29,8 @@ pub(super) struct Guards {
     has_old_client: bool,
     /// True if broker 1 cannot connect to the controllers.
     has_firewall: bool,
+    /// The broker whose clock is wrong.
+    clock_ahead: Option<NodeId>,
     pub(super) transactions: TransactionModel,
     /// The code and the severity of each finding of the last run.
     pub(super) reported: Vec<(Code, Severity)>,
@@ -79,6 +83,7 @@ impl Driver {
             Check::Retention(launches) => cluster.settings.check_retention(expected, launches),
             Check::Started(launches) => cluster.settings.check_started(expected, launches),
             Check::Transactions(point) => guards.transactions.check(expected, cluster, *point),
+            Check::Clocks(brokers) => clocks::check(expected, brokers, guards.clock_ahead),
             Check::Activity(extent) => guards.activity.check(expected, *extent),
             Check::RecordReplicas(brokers) => cluster.record_replicas(expected, brokers),
             Check::LogStarts(brokers) => cluster.check_log_starts(expected, brokers),

@@ -136,6 +136,10 @@ impl Point<'_> {
         self.situation.restarts(&Group::All.ids(self.situation.manifest))
     }
 
+    pub(super) fn are_brokers_up(&self) -> bool {
+        self.situation.are_brokers_up()
+    }
+
     /// The journal may be older than the cluster, and the controllers' logs would be set aside.
     pub(super) fn reverts_directories(&self) -> bool {
         matches!(self.action(), Some(Action::Run(Task::Undo, _))) && self.is_offline_procedure()
@@ -201,6 +205,12 @@ impl Point<'_> {
 
     pub(super) fn relies_on_preparation(&self) -> bool {
         self.is_offline_procedure() && !self.run.has_checked_brokers
+    }
+
+    pub(super) fn launching_brokers(&self) -> Vec<NodeId> {
+        select(&self.all_brokers(), |id| {
+            self.launching().iter().any(|launch| launch.node == id)
+        })
     }
 
     pub(super) fn serving_brokers(&self) -> Vec<Launch> {

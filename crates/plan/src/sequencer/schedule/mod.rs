@@ -55,6 +55,8 @@ schedule! {
     BeforeChange:    check Transactions(restart_point: RestartPoint),  Cluster, NextPause,    exposes_transactions;
     /// All nodes will restart with the settings that they run with. In a migration, no client is known to fail.
     BeforeChange:    check Settings(all_restarts: Vec<Restart>),       Cluster, NextQuestion, always;
+    /// While all brokers run: the clocks of their hosts agree.
+    BeforeChange:    check Clocks(all_brokers: Vec<NodeId>),           Cluster, NextQuestion, are_brokers_up;
     /// Offline, before a rollback reverts the directories: no broker has run in KRaft mode.
     BeforeChange:    again Unstarted,                                  Cluster, NextAction,   reverts_directories;
 
@@ -73,6 +75,8 @@ schedule! {
     BeforeStart:     check TopicConfigs { with_batches: bool },        Cluster, NextAction,   is_first_upgrade;
     /// In a resumed outage: the brokers' directories are still prepared.
     BeforeStart:     check Prepared(final_brokers: Vec<NodeId>),       Node,    NextAction,   relies_on_preparation;
+    /// The clocks of the brokers' hosts still agree with the others.
+    BeforeStart:     again Clocks(launching_brokers),                  Node,    NextAction,   is_real_run;
 
     /// The brokers retain as much as before their stops.
     Serving:         check Retention(serving_brokers: Vec<Launch>),    Node,    NextStart,    always;

@@ -182,6 +182,10 @@ fn controller_services<'a>(cluster: &Cluster<'a>) -> anyhow::Result<Vec<&'a str>
 }
 
 impl Platform for Project {
+    fn has_one_clock(&self) -> bool {
+        true
+    }
+
     fn candidates(&self) -> anyhow::Result<Vec<Candidate>> {
         discover::candidates(self)
     }
