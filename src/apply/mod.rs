@@ -35,7 +35,7 @@ mod watch;
 use std::fs;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_guard::{Memory, Store, activity, data, restore};
@@ -146,10 +146,7 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     let (deliverables, mut ending) = finished.map_err(|error| {
         driver.console.print_new_findings();
         recorder.abort(plan, &error, &driver.console.findings);
-        match driver.console.findings.step() {
-            "" => error,
-            step => error.context(format!("stopped at this step: {step}")),
-        }
+        driver.explain(error)
     })?;
     if let Ending::Failed { remedies, .. } = &mut ending {
         *remedies = driver.remedies(&sequencer);
@@ -248,6 +245,22 @@ impl<'a> Driver<'a> {
         Vec::from_iter(remedies.into_iter().filter_map(|it| self.site.remedy(it)))
     }
 
+    /// Adds the step to an error that ends the run, and the nodes that the run leaves down.
+    fn explain(&self, error: anyhow::Error) -> anyhow::Error {
+        let error = match self.console.findings.step() {
+            "" => error,
+            step => error.context(format!("stopped at this step: {step}")),
+        };
+        // The journal in memory is intact, even if the plan's disk has failed.
+        let position = self.position().ok();
+        match position
+            .and_then(|position| summary::abandoned_nodes(self.plan, self.goal, self.options, &position))
+        {
+            Some(advice) => anyhow!("{}\n{advice}", plain_text(&error)),
+            None => error,
+        }
+    }
+
     fn wait_for_orphans(&mut self) -> anyhow::Result<()> {
         let supervisor = Supervisor::new(&self.plan.state(), self.options.hook_timeout);
         let orphans = supervisor.orphans()?;
@@ -274,16 +287,21 @@ impl<'a> Driver<'a> {
         self.record_adopted_data(sequencer)?;
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
-        let mut input = Some(Input::Begin);
+        let (mut input, mut is_halting) = (Some(Input::Begin), false);
         loop {
             let next = input
                 .take()
                 .expect("the last effect of a step exits or has an input");
             let now = Timestamp(start.0.saturating_add(clock.elapsed().as_millis().try_into()?));
             interrupt::forward(sequencer);
+            is_halting |= matches!(next, Input::Executed(Next::Halt(..)));
             for effect in sequencer.step(now, next) {
                 match effect {
-                    Effect::Record(entry) => self.journal.append(entry)?,
+                    Effect::Record(entry) => match self.journal.append(entry) {
+                        // The stop of a broker that is about to delete data is more important than its record.
+                        Err(error) if is_halting => self.warn(Some(plain_text(&error))),
+                        result => result?,
+                    },
                     Effect::Report(progress) => self.report(progress),
                     Effect::Observe(scope) => {
                         let mut seen = self.observer.observe(scope);

@@ -7,7 +7,7 @@ use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_observe::journal;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
-use kraft_bridge_plan::{Method, Plan, quoted};
+use kraft_bridge_plan::{Method, Node, Plan, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::exact_span;
 use kraft_bridge_site::Deliverables;
@@ -86,16 +86,11 @@ impl<'a> Summary<'a> {
 
     /// Returns the command that repeats this run.
     fn command(&self) -> String {
-        match self.goal {
-            Goal::Migrate => self.apply_command(),
-            Goal::RollBack => self.rollback_command(),
-            goal => format!("`{}`", self.plan.command(goal)),
-        }
+        command(self.plan, self.goal, self.options)
     }
 
     fn apply_command(&self) -> String {
-        let arguments = self.options.executor.arguments() + &pace_arguments(&self.options.pace);
-        format!("`{}{arguments}`", self.plan.command(Goal::Migrate))
+        command(self.plan, Goal::Migrate, self.options)
     }
 
     fn rolled_back(&self) -> Diagnostic {
@@ -402,6 +397,38 @@ impl fmt::Display for Summary<'_> {
         );
         write!(f, "\n{}", diagnostic.to_string().trim_end())
     }
+}
+
+/// Returns the command that runs `goal` with `options`.
+fn command(plan: &Plan, goal: Goal, options: &ApplyOptions) -> String {
+    let arguments = match goal {
+        Goal::Migrate => options.executor.arguments() + &pace_arguments(&options.pace),
+        Goal::RollBack => pace_arguments(&options.pace),
+        Goal::Revert(_) | Goal::UndoRevert => String::new(),
+    };
+    format!("`{}{arguments}`", plan.command(goal))
+}
+
+/// Returns the last lines of a run that an error of this host has ended during a restart; `None` if all nodes are ready.
+pub(super) fn abandoned_nodes(
+    plan: &Plan,
+    goal: Goal,
+    options: &ApplyOptions,
+    position: &Position,
+) -> Option<String> {
+    let describe = |node: &Node| {
+        let state = if position.unchecked.contains(&node.id) {
+            "may be down: its start was not checked"
+        } else {
+            "is DOWN"
+        };
+        format!("node {} on {} {state}", node.id, node.host)
+    };
+    let down = position.down.iter().filter_map(|id| plan.manifest.node(*id));
+    let down = down.map(describe).join("\n");
+    let command = command(plan, goal, options);
+    (!down.is_empty())
+        .then(|| format!("{down}\nfix the problem, then run {command}, which starts the stopped nodes"))
 }
 
 /// Escapes a problem, and indents all but its first line further than a diagnostic's labels. Those lines can be the

@@ -6,7 +6,7 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode, sync_parent};
 use kraft_bridge_files::private;
 use kraft_bridge_plan::Plan;
@@ -20,6 +20,8 @@ pub struct Journal {
     path: PathBuf,
     file: File,
     entries: Vec<Entry>,
+    /// True if the file may end with a partial line.
+    has_failed: bool,
     // Closing the file releases the lock, even if the process is killed.
     _lock: File,
 }
@@ -77,6 +79,7 @@ impl Journal {
             path,
             file,
             entries,
+            has_failed: false,
             _lock: lock,
         })
     }
@@ -90,11 +93,17 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// Fails if the file cannot be written. The next [`Journal::open`] discards a partial line.
+    /// Fails if the file cannot be written, now or in an earlier call. The next [`Journal::open`] discards a partial line.
     pub fn append(&mut self, entry: Entry) -> anyhow::Result<()> {
+        ensure!(
+            !self.has_failed,
+            "cannot write {} after an earlier error",
+            self.path.display()
+        );
         let mut line = serde_json::to_vec(&entry)?;
         line.push(b'\n');
         let written = self.file.write_all(&line).and_then(|()| self.file.sync_data());
+        self.has_failed = written.is_err();
         written.with_context(|| format!("cannot write {}", self.path.display()))?;
         self.entries.push(entry);
         Ok(())
