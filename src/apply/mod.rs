@@ -225,7 +225,8 @@ impl<'a> Driver<'a> {
             failed: None,
             watcher: Watcher::default(),
             journal,
-            observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
+            observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?
+                .awaiting_parity(),
             site,
             console: Console {
                 out: out.clone(),

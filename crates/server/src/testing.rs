@@ -45,6 +45,7 @@ pub(super) fn test_apis(
             progress: None,
             zero_timeouts: std::sync::Arc::default(),
             is_scraped: std::sync::Arc::default(),
+            parity_request: std::sync::Arc::default(),
             outage: Outage::default(),
         },
         updating_features: Mutex::default(),

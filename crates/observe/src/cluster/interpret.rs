@@ -165,6 +165,11 @@ pub(super) fn migration_state(response: &OnlineMigrationResponse) -> MigrationSt
     MigrationState {
         zookeeper_lag: status.zookeeper_lag,
         blockers: blockers(&status),
+        is_disconnected: status
+            .assessment
+            .blockers
+            .iter()
+            .any(|blocker| blocker.code == BlockerCode::ZookeeperUnreachable),
         parity_problem: status.parity_problem.or(unchecked),
         rollback_blockers: blockers(&MigrationStatus::for_rollback(response.clone())),
         ..MigrationState::default()

@@ -149,6 +149,13 @@ impl Observer {
         })
     }
 
+    /// Makes each observation request a new parity check if the last one has failed.
+    #[must_use]
+    pub fn awaiting_parity(mut self) -> Observer {
+        self.quorum.request.awaits_parity = true;
+        self
+    }
+
     /// Returns the replication settings in the plan's files, or Kafka's defaults without a plan.
     pub fn static_config(&self) -> StaticConfig {
         self.planned

@@ -42,6 +42,8 @@ pub(super) struct Quorum {
     /// The plan's controllers. Without a plan, the controllers are discovered.
     planned: BTreeMap<NodeId, Endpoint>,
     links: BTreeMap<Endpoint, Link>,
+    /// The request for the status of the migration.
+    pub(super) request: OnlineMigrationRequest,
 }
 
 /// The connection to one controller.
@@ -74,6 +76,7 @@ impl Quorum {
             settings: ConnectionSettings::new(config)?,
             principal: AclPrincipal::new(config),
             planned,
+            request: OnlineMigrationRequest::default(),
             links: servers
                 .into_iter()
                 .map(|server| (server, Link::default()))
@@ -124,9 +127,9 @@ impl Quorum {
     async fn query_all(&mut self, wait: Duration) -> Vec<Result<Leader, String>> {
         let mut queries = JoinSet::new();
         for (endpoint, mut link) in std::mem::take(&mut self.links) {
-            let settings = self.settings.clone();
+            let (settings, request) = (self.settings.clone(), self.request.clone());
             queries.spawn(async move {
-                let result = link.query(&endpoint, settings, wait).await;
+                let result = link.query(&endpoint, settings, &request, wait).await;
                 (endpoint, link, result)
             });
         }
@@ -206,10 +209,11 @@ impl Link {
         &mut self,
         endpoint: &Endpoint,
         settings: ConnectionSettings,
+        request: &OnlineMigrationRequest,
         mut wait: Duration,
     ) -> Result<Responses, String> {
         if let Some(connection) = self.connection.take() {
-            match self.send(connection).await {
+            match self.send(connection, request).await {
                 Ok(responses) => return Ok(responses),
                 Err(error @ ConnectionError::Timeout(_)) => return Err(error.to_string()),
                 // The controller may have restarted, or the connection was idle for too long.
@@ -226,11 +230,17 @@ impl Link {
         let opened = self.attempt.result().await;
         let connection = opened.map_err(|reason| reason.unwrap_or("has not responded yet".to_owned()))?;
         self.opened += 1;
-        self.send(connection).await.map_err(|error| error.to_string())
+        self.send(connection, request)
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// Sends the requests, and keeps the connection if they succeed.
-    async fn send(&mut self, mut connection: ClientConnection) -> Result<Responses, ConnectionError> {
+    async fn send(
+        &mut self,
+        mut connection: ClientConnection,
+        request: &OnlineMigrationRequest,
+    ) -> Result<Responses, ConnectionError> {
         if connection.is_expiring() {
             return Err(ConnectionError::Closed);
         }
@@ -238,7 +248,7 @@ impl Link {
             let quorum = query_connection(&mut connection).await?;
             let mut migration = None;
             if matches!(quorum, QueryResult::Leader(_)) && connection.supports::<OnlineMigrationRequest>() {
-                migration = Some(connection.send(&OnlineMigrationRequest::default()).await?);
+                migration = Some(connection.send(request).await?);
             }
             Ok(Responses { quorum, migration })
         };

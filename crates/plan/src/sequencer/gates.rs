@@ -7,6 +7,7 @@ use kraft_bridge_health::{ClusterHealth, PartitionHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, grouped, short_list};
 
+use super::observation::ZOOKEEPER_DOWN;
 use super::situation::Situation;
 use super::{ControllerState, MigrationState, Scope};
 use crate::{Program, Stage};
@@ -103,7 +104,7 @@ impl<'a> Situation<'a> {
 
     pub(super) fn zookeeper_brokers(&self) -> Gate<&'a BTreeSet<NodeId>> {
         let brokers = self.observation.zookeeper_brokers.as_ref();
-        brokers.ok_or_else(|| self.missing("ZooKeeper does not respond"))
+        brokers.ok_or_else(|| self.missing(ZOOKEEPER_DOWN))
     }
 
     pub(super) fn controllers(&self) -> Gate<&'a BTreeMap<NodeId, ControllerState>> {

@@ -8,6 +8,8 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::{NodeId, Offset};
 use serde::{Deserialize, Serialize};
 
+pub(super) const ZOOKEEPER_DOWN: &str = "ZooKeeper does not respond";
+
 /// The parts of the cluster to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
@@ -154,6 +156,17 @@ impl Observation {
         self.listening.contains(&node) || (is_live && self.is_uncertain(node))
     }
 
+    /// Describes a failure of ZooKeeper during an online migration. It can close any gate: in dual write, brokers in
+    /// ZooKeeper mode learn of no change before ZooKeeper has it.
+    pub(super) fn zookeeper_outage(&self) -> Option<&'static str> {
+        let needs_zookeeper = matches!(self.phase?, Phase::Shadow | Phase::DualWrite | Phase::RollingBack);
+        let is_disconnected = self.migration.as_ref().is_some_and(|state| state.is_disconnected);
+        match self.zookeeper_brokers {
+            None if needs_zookeeper => Some(ZOOKEEPER_DOWN),
+            _ => is_disconnected.then_some("the active controller has no connection to ZooKeeper"),
+        }
+    }
+
     /// Returns true if the node does not respond, but its port is not known to be closed.
     pub(super) fn is_uncertain(&self, node: NodeId) -> bool {
         self.unreachable.contains(&node) || self.silent.contains(&node)
@@ -196,6 +209,9 @@ pub struct MigrationState {
     pub blockers: Vec<String>,
     /// The blockers of `rollback` that remain after the brokers have left KRaft mode.
     pub rollback_blockers: Vec<String>,
+    /// True if the active controller reports that it has no connection to ZooKeeper.
+    #[serde(skip)]
+    pub is_disconnected: bool,
     /// True if `parity_problem` only shows whether the active controller writes to ZooKeeper.
     #[serde(skip)]
     pub needs_comparison: bool,

@@ -45,6 +45,8 @@ crate::messages! {
         action: MigrationAction = MigrationAction::Describe, since 0;
         /// The confirmation token from the active controller, required to finalize.
         confirmation_token: Option<String>, since 0;
+        /// True if the client is waiting for parity. Unless that is established, the next check then begins early.
+        awaits_parity: bool, since 0, tag 0;
     }
 
     /// The migration status.

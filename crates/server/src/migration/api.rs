@@ -15,7 +15,7 @@ use kraft_bridge_protocol::rpc::{
     ErrorCode, MigrationAction, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
 };
 use kraft_bridge_protocol::{NodeId, Offset, OffsetAndEpoch};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
 use super::confirmation;
@@ -56,6 +56,8 @@ pub(crate) struct MigrationApi {
     pub(crate) zero_timeouts: Arc<ZeroTimeouts>,
     /// True once `/metrics` has been fetched.
     pub(crate) is_scraped: Arc<AtomicBool>,
+    /// Wakes the parity monitor.
+    pub(crate) parity_request: Arc<Notify>,
 }
 
 impl MigrationApi {
@@ -80,6 +82,9 @@ impl MigrationApi {
             MigrationAction::Rollback => self.rollback().await,
         };
         let mut response = self.describe();
+        if request.awaits_parity && response.parity_problem.is_some() {
+            self.parity_request.notify_waiters();
+        }
         if let Err(blocker) = result {
             response.error_code = ErrorCode::InvalidRequest;
             response.error_message = blocker.as_ref().map(Blocker::to_string);

@@ -69,6 +69,7 @@ pub(super) fn start(
         outage: Outage::default(),
         zero_timeouts: Arc::default(),
         is_scraped: Arc::default(),
+        parity_request: Arc::default(),
     };
     let Some(migration) = migration else {
         return Ok(api);
@@ -81,6 +82,7 @@ pub(super) fn start(
         image: Arc::clone(&node.image),
         progress: progress.subscribe(),
         parity,
+        request: Arc::clone(&api.parity_request),
     };
     let task = MigrationTask {
         config: DriverConfig {

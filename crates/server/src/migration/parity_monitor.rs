@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_metadata::image::Replay;
@@ -22,8 +23,8 @@ use kraft_bridge_network::clock::Clock;
 use kraft_bridge_network::{clock, random_bytes};
 use kraft_bridge_protocol::OffsetAndEpoch;
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::sync::{Notify, watch};
+use tokio::time::sleep;
 
 use super::BACKGROUND_ZNODES_PER_SECOND;
 use super::api::MigrationTaskProgress;
@@ -33,6 +34,8 @@ use crate::loader::SharedImage;
 const CONFIRMATION_DELAY: Duration = Duration::from_secs(10);
 /// Minimum interval between checks. The interval is also at least five times the last check's duration.
 const CHECK_INTERVAL_MIN: Duration = Duration::from_secs(20);
+/// That interval if a client is waiting for parity.
+const REQUESTED_INTERVAL: Duration = Duration::from_secs(5);
 /// Validity period of a successful check.
 const PARITY_AGE_MAX: Duration = Duration::from_hours(1);
 
@@ -82,6 +85,8 @@ pub(crate) struct ParityMonitor {
     pub(crate) image: SharedImage,
     pub(crate) progress: watch::Receiver<MigrationTaskProgress>,
     pub(crate) parity: watch::Sender<ParityState>,
+    /// Notified while a client is waiting for parity.
+    pub(crate) request: Arc<Notify>,
 }
 
 /// The reason a parity check could not be completed.
@@ -126,9 +131,21 @@ impl ParityMonitor {
                 }
                 parity.problem = problem;
             });
-            let interval = CHECK_INTERVAL_MIN.max(5 * started.elapsed());
-            // Sleep until the next check, or until the node stops and drops the receiver.
-            runtime.block_on(async { drop(timeout(interval, self.parity.closed()).await) });
+            runtime.block_on(self.wait_for_next_check(CHECK_INTERVAL_MIN.max(5 * started.elapsed())));
+        }
+    }
+
+    /// Sleeps for `interval`, until a client requests a check, or until the node stops and drops the receiver. A check
+    /// that has waited for an unavailable ZooKeeper leads to a long interval.
+    async fn wait_for_next_check(&self, interval: Duration) {
+        let requested = async {
+            sleep(REQUESTED_INTERVAL).await;
+            self.request.notified().await;
+        };
+        tokio::select! {
+            () = sleep(interval) => {}
+            () = requested => {}
+            () = self.parity.closed() => {}
         }
     }
 
@@ -234,6 +251,7 @@ mod tests {
             image: SharedImage::default(),
             progress: progress_rx,
             parity,
+            request: Arc::default(),
         };
         let log = tempfile::NamedTempFile::new().unwrap();
         let logger = tracing_subscriber::fmt()

@@ -38,6 +38,8 @@ pub(super) struct Watch {
     pub(super) starts: BTreeMap<NodeId, Start>,
     /// The time at which the current exits were first seen.
     pub(super) exited_at: Option<Timestamp>,
+    /// The failure of ZooKeeper in the last observation.
+    pub(super) zookeeper_outage: Option<&'static str>,
 }
 
 /// A check without a final result.
@@ -74,6 +76,7 @@ impl Sequencer {
         if let Input::Observed(seen) = &input {
             self.find_missing(seen);
             self.find_exits(seen);
+            self.watch.zookeeper_outage = seen.zookeeper_outage();
         }
         let Some(mut check) = self.watch.check.take() else {
             return Some(input);

@@ -63,13 +63,21 @@ impl Sequencer {
             return;
         }
         let waited = elapsed(self.progress_at, self.now);
+        let mut reason = wait.reason + &self.absent_processes();
+        if let Some(outage) = self
+            .watch
+            .zookeeper_outage
+            .filter(|outage| !reason.contains(outage))
+        {
+            reason = format!("{outage}; {reason}");
+        }
         if self.has_timed_out() {
             return self.fail(Failure::Timeout {
                 waited_ms: self.now.0.saturating_sub(self.progress_at.0),
-                reason: wait.reason + &self.absent_processes(),
+                reason,
             });
         }
-        self.report_wait(wait.reason + &self.absent_processes());
+        self.report_wait(reason);
         if !wait.lookups.is_empty() && waited >= LOOKUP_DELAY {
             self.pending = Pending::FindProcesses;
             return self.effects.push(Effect::FindProcesses(wait.lookups));
