@@ -5,7 +5,7 @@ use kraft_bridge_guard::{
     Context, Expected, Verdict, activity, clients, clocks, data, settings, transactions,
 };
 use kraft_bridge_plan::restart::RestartPoint;
-use kraft_bridge_plan::sequencer::{Check, Goal, Next, Progress, Restart, RevertTask, Task};
+use kraft_bridge_plan::sequencer::{Check, Goal, Next, Position, Progress, Restart, RevertTask, Task};
 use kraft_bridge_protocol::NodeId;
 
 use super::clients::check_monitoring;
@@ -25,6 +25,10 @@ impl Driver<'_> {
             Check::Settings(restarts) => self.check_settings(&restarts),
             Check::Retention(launches) => self.guard(|context| settings::check_retention(context, &launches)),
             Check::Started(launches) => self.guard(|context| settings::check_started(context, &launches)),
+            Check::Files(_) if !self.site.capabilities().keeps_files => Ok(Next::Continue),
+            Check::Files(launches) => {
+                self.guard(|context| Ok(settings::check_final_files(context, &launches)?.1))
+            }
             Check::Transactions(point) => self.guard(|context| Ok(transactions::check(context, point))),
             Check::Clocks(brokers) => self.guard(|context| clocks::check(context, &brokers)),
             Check::Activity(extent) => self.guard(|context| activity::check(context, extent)),
@@ -99,7 +103,13 @@ impl Driver<'_> {
 
     /// Returns the nodes whose files in the plan are not known to equal what they run, and reports the reasons.
     pub(super) fn nodes_with_other_files(&mut self) -> anyhow::Result<Vec<NodeId>> {
-        let (nodes, verdict) = self.with_context(settings::check_final_files)?;
+        let Position { running, down, .. } = self.position()?;
+        let launches = running
+            .into_values()
+            .filter(|launch| !down.contains(&launch.node))
+            .collect_vec();
+        let (nodes, verdict) =
+            self.with_context(|context| settings::check_final_files(context, &launches))?;
         self.console.findings.record(verdict.findings);
         self.console.findings.save().map(|()| nodes)
     }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use itertools::Itertools;
 use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file;
@@ -101,17 +100,19 @@ pub fn check_started(context: &mut Context<'_>, launches: &[Launch]) -> anyhow::
     })
 }
 
-/// Returns the nodes whose files in the plan are not known to equal what they run, and the verdict with the reasons.
+/// Returns the nodes whose files in the plan are not known to equal what they run with `launches`, or what their hosts
+/// have, and the verdict with the reasons.
 ///
 /// # Errors
 ///
 /// Fails if a file of the plan is invalid.
-pub fn check_final_files(context: &mut Context<'_>) -> anyhow::Result<(Vec<NodeId>, Verdict)> {
+pub fn check_final_files(
+    context: &mut Context<'_>,
+    launches: &[Launch],
+) -> anyhow::Result<(Vec<NodeId>, Verdict)> {
     let expected = context.expected;
-    let launches = expected.position.running.values().copied();
-    let running = launches.filter(|launch| !expected.position.down.contains(&launch.node));
     let (mut nodes, mut all) = (Vec::new(), Vec::new());
-    for reading in read::read_running(context, &running.collect_vec())? {
+    for reading in read::read_running(context, launches)? {
         let launch = reading.launch;
         let findings = judge::final_file(
             expected.manifest,

@@ -56,14 +56,21 @@ pub(super) fn is_unchecked(expected: Expected<'_>, restart: &Restart) -> bool {
     !restart.is_interrupted && expected.position.down.contains(&restart.running.node)
 }
 
-/// Reports the reasons why a node's `file` in the plan is not known to equal what it runs, after the last step.
+/// Reports the reasons why a node's `file` in the plan is not known to equal what it runs, or what its next start
+/// would read. No step restarts the node.
 pub(super) fn final_file(manifest: &Manifest, reading: Reading, file: &Properties) -> Vec<Finding> {
     let changes = RunningNode::new(manifest, reading.launch, &reading.config).overrides(file);
     let changes = changes
         .into_iter()
         .map(|change| Code::FileNotInEffect.at(change.path, change.problem));
+    let edits = edits_on_host(&reading, file).into_iter().map(|edit| {
+        edit.with_advice(
+            "the edit has no effect until the node restarts, and the plan's files lack it",
+            "to keep a broker's edit, restart that broker, and run `kraft-bridge plan --refresh PLAN`. Otherwise undo it",
+        )
+    });
     let doubt = reading.doubt.filter(|doubt| doubt.severity == Severity::Blocker);
-    let mut findings = Vec::from_iter(changes.chain(doubt));
+    let mut findings = Vec::from_iter(changes.chain(edits).chain(doubt));
     downgrade_blockers(&mut findings);
     findings
 }
@@ -130,18 +137,21 @@ fn lost_edits(expected: Expected<'_>, reading: &Reading, inputs: &Inputs, next: 
     if !matches!(expected.goal, Goal::Revert(_)) {
         edits = node.ineffective_edits(inputs.file(reading.launch));
     }
-    if let Some(process) = &reading.process
-        && process.is_modified
-        && !reading.is_assumed
-    {
-        let (path, file) = (&process.command_line.path, process.settings.properties());
-        edits.extend(
+    edits.extend(edits_on_host(reading, inputs.file(next)));
+    edits
+}
+
+/// Reports the values that the file on a running node's host has, but neither the node nor the `planned` file.
+fn edits_on_host(reading: &Reading, planned: &Properties) -> Vec<Finding> {
+    match &reading.process {
+        Some(process) if process.is_modified && !reading.is_assumed => {
+            let (path, file) = (&process.command_line.path, process.settings.properties());
             reading
                 .config
-                .edits_on_host(node.id, path, &file, Some(inputs.file(next))),
-        );
+                .edits_on_host(reading.launch.node, path, &file, Some(planned))
+        }
+        _ => Vec::new(),
     }
-    edits
 }
 
 /// Returns true for a changed or unknown setting with which no broker deletes data.

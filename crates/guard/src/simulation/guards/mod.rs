@@ -89,6 +89,7 @@ impl Driver {
             Check::LogStarts(brokers) => cluster.check_log_starts(expected, brokers),
             Check::Replicas(brokers) => cluster.check_replicas(expected, brokers),
             Check::Edits
+            | Check::Files(_)
             | Check::Unstarted
             | Check::Programs(_)
             | Check::Capture

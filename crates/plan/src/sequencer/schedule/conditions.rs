@@ -276,6 +276,16 @@ impl Point<'_> {
         }
     }
 
+    /// Returns the launches of the running nodes that no remaining step restarts.
+    pub(super) fn settled_launches(&self) -> Vec<Launch> {
+        let (history, restarts) = (self.situation.history, self.all_restarts());
+        let is_settled = |launch: &Launch| {
+            history.process(launch.node) == Process::Ready
+                && restarts.iter().all(|restart| restart.running != *launch)
+        };
+        history.launches.values().copied().filter(is_settled).collect()
+    }
+
     fn step(&self) -> Option<Step> {
         self.situation.history.step()
     }

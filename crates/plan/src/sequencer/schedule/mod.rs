@@ -102,6 +102,8 @@ schedule! {
     BeforeQuestion:  again Settings(all_restarts),                     Cluster, NextQuestion, always;
     /// The same, for the nodes that were compared before the last action or wait.
     BeforeQuestion:  again Settings(all_restarts),                     Node,    NextAction,   is_real_run;
+    /// In a migration: the nodes that will not restart run with the plan's files, and have those files on their hosts.
+    BeforeQuestion:  check Files(settled_launches: Vec<Launch>),       Cluster, NextQuestion, is_migration;
 }
 
 /// A row of the schedule.
