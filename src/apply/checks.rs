@@ -32,13 +32,8 @@ impl Driver<'_> {
             Check::Transactions(point) => self.guard(|context| Ok(transactions::check(context, point))),
             Check::Clocks(brokers) => self.guard(|context| clocks::check(context, &brokers)),
             Check::Activity(extent) => self.guard(|context| activity::check(context, extent)),
-            Check::RecordReplicas(brokers) => self.guard(|context| {
-                // This is no step, because a rollback can be abandoned only until its first step has finished.
-                if context.expected.goal == Goal::RollBack {
-                    activity::record(context, watch)?;
-                }
-                data::record_replicas(context, &brokers)
-            }),
+            Check::RecordActivity => passed(self.with_context(|context| activity::record(context, watch))),
+            Check::RecordReplicas(brokers) => self.guard(|context| data::record_replicas(context, &brokers)),
             Check::LogStarts(brokers) => self.guard(|context| data::check_log_starts(context, &brokers)),
             Check::Replicas(brokers) => self.guard(|context| data::check_replicas(context, &brokers)),
 

@@ -38,6 +38,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_guard::activity::Recording;
 use kraft_bridge_guard::{Memory, Store, activity, data, restore};
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
@@ -124,8 +125,15 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     options.executor.save(plan)?;
     if sequencer.plans(Operation::CheckActivity) {
         let is_rolling_back = goal == Goal::RollBack && plan.manifest.method == Method::Online;
-        let records = is_rolling_back || sequencer.plans(Operation::RecordActivity);
-        driver.with_context(|context| activity::begin(context, records))?;
+        let recording = if is_rolling_back || (goal == Goal::Migrate && sequencer.continues_first_restarts())
+        {
+            Some(Recording::Continued)
+        } else {
+            sequencer
+                .plans(Operation::RecordActivity)
+                .then_some(Recording::New)
+        };
+        driver.with_context(|context| activity::begin(context, recording))?;
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);

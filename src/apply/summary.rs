@@ -367,7 +367,7 @@ impl fmt::Display for Summary<'_> {
             }
             Ending::Checked => Diagnostic::ok("nothing was changed"),
             Ending::Paused if self.has_stopped_clients => self.with_commands(
-                Diagnostic::error("paused, because clients have stopped since the restarts in KRaft mode"),
+                Diagnostic::error("paused, because clients have stopped since the restarts"),
                 "fix them or accept the findings above, then run ",
                 !self.position.is_past_rollback,
             ),

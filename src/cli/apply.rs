@@ -45,7 +45,7 @@ pub(crate) struct Apply {
     /// Pause before this step of the runbook: its number, or a part of its title.
     #[arg(long, value_name = "STEP")]
     until: Option<String>,
-    /// Record the activity of the clients for at least this long before the first restart in KRaft mode. Topics
+    /// Record the activity of the clients for at least this long before the first restart. Topics
     /// and groups that move four times in it are checked afterwards.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = WATCH, env = "KRAFT_BRIDGE_WATCH")]
     watch: Duration,

@@ -81,18 +81,18 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
     PartitionStopped = "partition-stopped", Blocker(ByCode),
         summary: "a topic received records at a steady rate until a restarted broker became its leader",
         impact: "its producer may be failing, possibly without an error",
-        fix: "check the producer, and search the brokers' logs for \"unsupported version\". Upgrade the client and \
-            continue, or return to ZooKeeper mode";
+        fix: "read the producer's log. On Kafka 4, search the brokers' logs for \"unsupported version\", and upgrade \
+            such a client. Repair the cause and continue, or roll back";
     GroupStopped = "group-stopped", Blocker(ByCode),
         summary: "a group committed offsets at a steady rate until a restarted broker took over",
         impact: "its consumers may be failing. If only their commits fail, they process the records again after \
             their next rebalance",
-        fix: "check the consumers, and search the brokers' logs for \"unsupported version\". Upgrade the client and \
-            continue, or return to ZooKeeper mode";
+        fix: "read the consumers' logs. On Kafka 4, search the brokers' logs for \"unsupported version\", and upgrade \
+            such a client. Repair the cause and continue, or roll back";
     ClientsStopped = "clients-stopped", Blocker(ByCode),
         summary: "most topics or groups that had steady traffic are silent",
         impact: "their clients may be unable to connect or to authenticate",
-        fix: "read the log of one of these applications. Repair the cause and continue, or return to ZooKeeper mode";
+        fix: "read the log of one of these applications. Repair the cause and continue, or roll back";
     ClientSilent = "client-silent", Warning,
         summary: "a topic or a group that had steady traffic is silent, but not since a restarted broker took over",
         impact: "its application may have finished, paused or failed",

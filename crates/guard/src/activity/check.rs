@@ -22,13 +22,22 @@ const SAMPLES_MIN: u64 = 6;
 /// A tracker to which a thread adds samples until it is dropped.
 pub(crate) type SharedTracker = Arc<Mutex<Tracker>>;
 
-/// Begins to sample the clients for the rest of the run. It begins a recording if the run `records` one.
+/// The clients that a recording begins with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recording {
+    /// None, because those of an earlier run may have finished since.
+    New,
+    /// Those of the earlier runs, whose restarts may have stopped them.
+    Continued,
+}
+
+/// Begins to sample the clients for the rest of the run, and begins its `recording`, if it has one.
 ///
 /// # Errors
 ///
 /// Fails if the stored activity or the plan's client properties are invalid.
-pub fn begin(context: &mut Context<'_>, records: bool) -> anyhow::Result<()> {
-    track(context, records).map(drop)
+pub fn begin(context: &mut Context<'_>, recording: Option<Recording>) -> anyhow::Result<()> {
+    track(context, recording).map(drop)
 }
 
 /// Notes the brokers that a migration is starting, so that the next samples count as a trial of their clients.
@@ -47,18 +56,21 @@ pub fn record(context: &mut Context<'_>, watch: Duration) -> anyhow::Result<()> 
     if context.expected.is_dry_run {
         return Ok(());
     }
-    let (tracker, clock) = (track(context, true)?, Clock::start());
-    let (watch, samples_min) = match context.expected.goal {
-        Goal::Migrate => (watch, SAMPLES_MIN.min(watch.as_secs())),
-        _ => (ROLLBACK_WATCH, 0),
+    let (recording, watch, samples_min) = match context.expected.goal {
+        Goal::Migrate => (Recording::New, watch, SAMPLES_MIN.min(watch.as_secs())),
+        _ => (Recording::Continued, ROLLBACK_WATCH, 0),
     };
+    let (tracker, clock) = (track(context, Some(recording))?, Clock::start());
     let progress = || tracker.lock().recording().unwrap_or_default();
     let rest = watch.saturating_sub(Duration::from_millis(progress().0.unsigned_abs()));
+    if rest >= REPORT_INTERVAL {
+        (context.report_wait)("the activity of the clients is being recorded (--watch)".to_owned());
+    }
     while (clock.elapsed() < rest || progress().1 < samples_min) && !(context.is_interrupted)() {
         pause(POLL_INTERVAL);
     }
     if context.expected.goal == Goal::Migrate {
-        tracker.lock().end_recording();
+        tracker.lock().mark_steady();
         data::record_purges(context)?;
     }
     context.store().activity().write(&tracker.lock())
@@ -70,7 +82,7 @@ pub fn record(context: &mut Context<'_>, watch: Duration) -> anyhow::Result<()> 
 ///
 /// Same as [`record`].
 pub fn check(context: &mut Context<'_>, extent: Extent) -> anyhow::Result<Verdict> {
-    let tracker = track(context, false)?;
+    let tracker = track(context, None)?;
     tracker.lock().prepare_check(context.expected);
     let is_complete = await_clients(context, &tracker, extent);
     let tracker = tracker.lock();
@@ -86,21 +98,21 @@ pub fn check(context: &mut Context<'_>, extent: Extent) -> anyhow::Result<Verdic
 }
 
 /// Returns the tracker of this run, after starting it if necessary.
-fn track(context: &mut Context<'_>, records: bool) -> anyhow::Result<SharedTracker> {
+fn track(context: &mut Context<'_>, recording: Option<Recording>) -> anyhow::Result<SharedTracker> {
     let running = context.memory.tracker.clone();
-    if let Some(tracker) = running.filter(|tracker| !records || tracker.lock().recording().is_some()) {
+    if let Some(tracker) =
+        running.filter(|tracker| recording.is_none() || tracker.lock().recording().is_some())
+    {
         return Ok(tracker);
     }
     let file = context.store().activity();
-    // A rollback also expects the clients that the migration has stopped.
-    let stored = if records && context.expected.goal == Goal::Migrate {
-        None
-    } else {
-        file.read()?
+    let stored = match recording {
+        Some(Recording::New) => None,
+        _ => file.read()?,
     };
     let mut tracker =
         stored.unwrap_or_else(|| Tracker::unrecorded(format!("{} is missing", file.path().display())));
-    if records {
+    if recording.is_some() {
         tracker.begin_recording();
     }
     tracker.note_starts(context.expected);

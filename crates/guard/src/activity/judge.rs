@@ -53,7 +53,7 @@ impl<'a> Population<'a> {
 }
 
 impl Tracker {
-    /// Notes the brokers that a migration has started in their latest KRaft-mode stage.
+    /// Notes the brokers that a migration has started in their latest stage.
     pub(crate) fn note_starts(&mut self, expected: Expected<'_>) {
         if expected.goal != Goal::Migrate {
             return;
@@ -62,7 +62,12 @@ impl Tracker {
         let brokers = || expected.manifest.brokers().map(|node| node.id);
         let latest = brokers()
             .filter_map(|id| position.running.get(&id))
-            .filter(|launch| matches!(launch.stage, Stage::Kraft | Stage::Final))
+            .filter(|launch| {
+                matches!(
+                    launch.stage,
+                    Stage::Upgrade | Stage::Migration | Stage::Kraft | Stage::Final
+                )
+            })
             .max_set_by_key(|launch| launch.stage);
         if !position.handed_over.is_empty() {
             self.expose_hand_over(brokers().filter(|id| position.handed_over.contains(id)).collect());

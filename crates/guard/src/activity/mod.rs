@@ -27,7 +27,7 @@ use kraft_bridge_protocol::{NodeId, Offset, PartitionId};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::check::SharedTracker;
-pub use self::check::{begin, check, note_starts, record};
+pub use self::check::{Recording, begin, check, note_starts, record};
 pub use self::history::History;
 pub use self::read::Sampler;
 pub use self::tracker::Tracker;
@@ -50,7 +50,7 @@ pub enum Subject {
 /// The inputs of the next [`Sample`].
 #[derive(Clone, Debug, Default)]
 pub struct SampleRequest {
-    /// The stage in which the clients are tested; `None` before the first restart into one.
+    /// The stage in which the clients are tested; `None` before the first restart.
     stage: Option<Stage>,
     /// The brokers that run in that stage.
     restarted: BTreeSet<NodeId>,

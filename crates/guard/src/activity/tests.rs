@@ -46,7 +46,7 @@ impl Cluster {
         self.now = CHANGE - 60;
         self.tracker.begin_recording();
         self.run(58);
-        self.tracker.end_recording();
+        self.tracker.mark_steady();
         self.restart(0);
         self.run(2);
         self.restart(1);

@@ -75,9 +75,8 @@ impl Tracker {
             .then_some((self.recorded_ms, self.run.samples))
     }
 
-    /// Ends the recording of a migration. The clients that were steady in it must remain active.
-    pub fn end_recording(&mut self) {
-        self.run.is_recording = false;
+    /// Notes the clients that were steady in the recording so far. They must remain active.
+    pub fn mark_steady(&mut self) {
         let age_ms = ESTABLISHED_MS.min(self.recorded_ms / 2);
         for (subject, signal) in &mut self.signals {
             // A sticky partitioner leaves single partitions, but the first restarts can have stopped a whole topic.
@@ -87,7 +86,7 @@ impl Tracker {
 
     /// Ends the recording of a rollback. Each client that was ever steady must work on these brokers from now on.
     pub fn end_rollback(&mut self, brokers: BTreeSet<NodeId>) {
-        self.end_recording();
+        self.mark_steady();
         self.signals.values_mut().for_each(Signal::end_silence);
         self.stage = None;
         self.expose(Stage::Rollback, brokers);
@@ -95,6 +94,8 @@ impl Tracker {
 
     /// Notes the brokers that have started in `stage`. A client's success in another stage no longer counts.
     pub fn expose(&mut self, stage: Stage, restarted: BTreeSet<NodeId>) {
+        // The restarts before KRaft mode can take hours, in which new clients can begin.
+        self.run.is_recording &= matches!(stage, Stage::Upgrade | Stage::Migration);
         self.run.restarted = restarted;
         if self.stage.replace(stage) != Some(stage) {
             self.run.readings = Readings::default();

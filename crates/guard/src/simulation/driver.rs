@@ -201,7 +201,8 @@ impl Driver {
             assert_eq!(effects.iter().position(is_last), Some(effects.len() - 1));
             assert!(
                 self.effects.len() < EFFECTS_MAX,
-                "the run does not end: {effects:?}"
+                "the run does not end: {:?}",
+                self.effects.last_chunk::<20>()
             );
             if let Some(mutate) = self.mutant.effects {
                 effects = effects.into_iter().flat_map(mutate).collect();

@@ -25,6 +25,7 @@ fn line(effect: &Effect) -> Option<String> {
         }
         Effect::Check(Check::Retention(launches)) => format!("check Retention {}", nodes(launches)),
         Effect::Check(Check::Started(launches)) => format!("check Started {}", nodes(launches)),
+        Effect::Check(Check::Files(launches)) => format!("check Files {}", nodes(launches)),
         Effect::Check(check) => format!("check {check:?}"),
         Effect::Execute(Action::Start(launches)) => format!("Start {}", nodes(launches)),
         Effect::Execute(Action::Restore(restoration)) => {

@@ -4,8 +4,8 @@ use std::num::NonZeroUsize;
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Severity};
-use kraft_bridge_plan::Method;
 use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Extent, Goal, Operation};
+use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::{NodeId, Offset, PartitionId, Timestamp};
 
 use crate::activity::{History, Sample, Tracker};
@@ -24,8 +24,8 @@ pub(super) struct ActivityModel {
     now_ms: i64,
     /// The time of the producer's last record.
     produced_ms: i64,
-    /// True if no broker in KRaft mode accepts the producer's requests.
-    is_incompatible: bool,
+    /// The first stage in which broker 1 rejects the producer.
+    fails_from: Option<Stage>,
 }
 
 impl ActivityModel {
@@ -40,12 +40,15 @@ impl ActivityModel {
         for _ in 0..12 {
             self.sample(true);
         }
-        self.tracker.end_recording();
+        self.tracker.mark_steady();
     }
 
     pub(super) fn check(&mut self, expected: Expected<'_>, extent: Extent) -> Verdict {
         self.tracker.prepare_check(expected);
-        let is_producing = !self.is_incompatible || expected.goal == Goal::RollBack;
+        let launch = expected.position.running.get(&NodeId(1));
+        let stage = launch.map_or(Stage::Original, |launch| launch.stage);
+        let is_producing =
+            self.fails_from.is_none_or(|first| stage < first) || expected.goal == Goal::RollBack;
         while self
             .tracker
             .pending(extent, &expected.manifest.accepted)
@@ -129,7 +132,7 @@ fn clients_are_checked_before_a_run_pauses_at_its_limit() {
 #[test]
 fn stopped_client_pauses_every_run_except_a_rollback() {
     let mut driver = online();
-    driver.guards.activity.is_incompatible = true;
+    driver.guards.activity.fails_from = Some(Stage::Final);
     for _ in 0..2 {
         assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
         let blocker = (Code::PartitionStopped, Severity::Blocker);
@@ -142,6 +145,24 @@ fn stopped_client_pauses_every_run_except_a_rollback() {
     assert_eq!(pattern(&driver), "scc");
     assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
     assert!(pattern(&driver).ends_with('C'));
+}
+
+#[test]
+fn client_that_the_first_restart_stops_pauses_before_the_second() {
+    let mut driver = online();
+    driver.guards.activity.fails_from = Some(Stage::Migration);
+
+    for _ in 0..2 {
+        assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+    }
+
+    assert_eq!(
+        driver
+            .executed()
+            .filter(|action| matches!(action, Action::Stop(_)))
+            .count(),
+        1
+    );
 }
 
 #[test]

@@ -84,6 +84,11 @@ impl Driver {
             Check::Started(launches) => cluster.settings.check_started(expected, launches),
             Check::Transactions(point) => guards.transactions.check(expected, cluster, *point),
             Check::Clocks(brokers) => clocks::check(expected, brokers, guards.clock_ahead),
+            Check::RecordActivity if goal == Goal::Migrate => {
+                guards.activity.record();
+                Verdict::default()
+            }
+            Check::RecordActivity => Verdict::default(),
             Check::Activity(extent) => guards.activity.check(expected, *extent),
             Check::RecordReplicas(brokers) => cluster.record_replicas(expected, brokers),
             Check::LogStarts(brokers) => cluster.check_log_starts(expected, brokers),

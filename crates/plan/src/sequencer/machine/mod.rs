@@ -12,6 +12,7 @@ use std::mem;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use kraft_bridge_health::BrokerMode;
 use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
@@ -192,6 +193,12 @@ impl Sequencer {
     /// Returns true if `operation` is among the planned steps.
     pub fn plans(&self, operation: Operation) -> bool {
         self.planned.contains(&Step::Cluster(operation))
+    }
+
+    /// Returns true if the run continues the restarts before KRaft mode, which an earlier run has begun.
+    pub fn continues_first_restarts(&self) -> bool {
+        let is_early = |step: &Step| matches!(step, Step::RestartBrokers(setup) if setup.stage.mode() != BrokerMode::Kraft);
+        self.history.attempt.has_handled(&self.manifest, Group::Brokers) && self.planned.iter().any(is_early)
     }
 
     /// Returns the progress of this run, without a replay of its journal.

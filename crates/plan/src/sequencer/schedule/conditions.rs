@@ -44,7 +44,7 @@ pub enum Extent {
     Final,
 }
 
-/// A point between two restarts in KRaft mode.
+/// A point between two restarts at which the clients are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sequencer) struct Checkpoint {
     pub(super) setup: Setup,
@@ -97,6 +97,20 @@ impl Point<'_> {
             && self.is_offline_procedure()
             && self.run.has_paused
             && !self.situation.history.is_past_rollback()
+    }
+
+    /// A rollback has no step for the recording, because it can be abandoned only until its first step has finished.
+    pub(super) fn needs_recording(&self) -> bool {
+        let Situation {
+            manifest, history, ..
+        } = self.situation;
+        let is_first_restart = self.is_migration()
+            && matches!(self.step(), Some(Step::RestartBrokers(setup)) if setup.stage.mode() != BrokerMode::Kraft)
+            && !history.attempt.has_handled(manifest, Group::Brokers);
+        (is_first_restart || self.situation.is_rollback())
+            && self.is_real_run()
+            && !self.stopping().is_empty()
+            && !self.ready_to_stop().is_empty()
     }
 
     pub(super) fn restart_point(&self) -> RestartPoint {
@@ -260,7 +274,7 @@ impl Point<'_> {
         }
     }
 
-    pub(super) fn is_in_kraft_mode(&self) -> bool {
+    pub(super) fn is_checkpoint(&self) -> bool {
         self.situation.checkpoint().is_some()
     }
 
@@ -367,8 +381,7 @@ impl Situation<'_> {
         let Step::RestartBrokers(setup) = self.history.step()? else {
             return None;
         };
-        if setup.stage.mode() != BrokerMode::Kraft || self.history.is_repairing() || self.pacer.is_interrupted
-        {
+        if self.history.goal() != Goal::Migrate || self.history.is_repairing() || self.pacer.is_interrupted {
             return None;
         }
         let brokers = Group::Brokers.ids(self.manifest);

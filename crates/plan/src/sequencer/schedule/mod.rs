@@ -51,6 +51,8 @@ schedule! {
     /// Offline, after a pause: ZooKeeper still has the metadata of the capture.
     BeforeCheckStep: check Capture,                                    Cluster, NextAction,   relies_on_capture;
 
+    /// Online, before the first restart, and before each stop of a rollback: the activity of the clients is recorded.
+    BeforeChange:    check RecordActivity,                             Cluster, NextAction,   needs_recording;
     /// No transaction has become exposed, if the action relies on that.
     BeforeChange:    check Transactions(restart_point: RestartPoint),  Cluster, NextPause,    exposes_transactions;
     /// All nodes will restart with the settings that they run with. In a migration, no client is known to fail.
@@ -90,10 +92,10 @@ schedule! {
     /// The brokers have the records that they had before their stops. The run then restores lost log start offsets and leaderships.
     InSync:          check Replicas(ready_brokers: Vec<NodeId>),       Node,    NextStart,    has_awaited_replicas;
 
-    /// After the first restart in KRaft mode: the clients that the broker has taken over are still active.
-    BetweenRestarts: check Activity(exposed_clients: Extent),          Cluster, NextRoll,     is_in_kraft_mode;
+    /// In a migration, after the first restart of a rolling restart: the clients that the broker has taken over are still active.
+    BetweenRestarts: check Activity(exposed_clients: Extent),          Cluster, NextRoll,     is_checkpoint;
     /// After the other restarts, and after the interval: no client has stopped.
-    BetweenRestarts: again Activity(awaited_clients),                  Cluster, NextRestart,  is_in_kraft_mode;
+    BetweenRestarts: again Activity(awaited_clients),                  Cluster, NextRestart,  is_checkpoint;
 
     /// After an outage, once all replicas are in sync: the brokers have the records that they had before it.
     AfterWait:       again Replicas(all_brokers),                      Node,    NextStart,    ends_outage;
