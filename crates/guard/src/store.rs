@@ -9,6 +9,7 @@
 //! data/replicas-ID.pending.json    a broker's replicas before its stop, until their comparison has passed
 //! data/replicas-ID.passed.json     the last record whose comparison has passed
 //! revert-data/                     stopped.json and latest.json for a revert
+//! damaged-replicas.json            the offsets at which replicas have differed from their peers
 //! last-data-check.json             the result of the last data check
 //! client-activity.json             the activity of the clients
 //! ```
@@ -29,6 +30,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::activity::Tracker;
+use crate::data::peers::Suspects;
 use crate::data::{BrokerRecord, DataResult, Listing, Listings, OnlineRecording};
 use crate::settings::Reading;
 
@@ -91,6 +93,10 @@ impl<'a> Store<'a> {
             )?;
         }
         Ok(())
+    }
+
+    pub(crate) fn suspects(self) -> Record<Suspects> {
+        Record::at(self.plan.state().join("damaged-replicas.json"))
     }
 
     pub(crate) fn settings(self, node: NodeId) -> Record<Reading> {

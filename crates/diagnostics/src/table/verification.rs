@@ -84,6 +84,16 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "if another replica is intact and in sync, FIRST restart this broker, then reassign the partition away \
             from it with kafka-reassign-partitions.sh, and then back. Otherwise stop the broker and restore the file from a \
             backup, or pass `--accept segment-lost@TOPIC-PARTITION/BROKER`. Then run `apply` again, which lists the segments";
+    ReplicaDiffers = "replica-differs", Blocker(ByCode),
+        summary: "a replica returns other batches, offsets or transactions than its peers",
+        impact: "while that replica leads, consumers stop, skip records or read aborted ones",
+        fix: "stop this broker, unless the run has done so. Once another replica leads, move the partition's directory \
+            out of this broker's log directory. If the plan has not restarted any broker yet, start this one yourself. \
+            Then run the command again: the broker copies the partition from its leader";
+    ReplicasSampled = "replicas-sampled", Info,
+        summary: "only a sample of the batches was compared between the replicas",
+        impact: "damage in the other batches remains unnoticed. The comparison is limited so that it does not slow down \
+            the restarts";
     RemoteRecordsUnreadable = "remote-records-unreadable", Blocker(ByCode),
         summary: "a fetch from tiered storage failed",
         impact: "consumers cannot read the older records",
@@ -147,7 +157,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a part of the data check could not run",
         impact: "not checked",
         fix: "the check needs running brokers, and a principal with Describe on all topics and groups, \
-            DescribeConfigs on topics and Read on tiered topics. For offsets that were not recorded, use your \
+            and DescribeConfigs and Read on topics. For offsets that were not recorded, use your \
             monitoring",
         is_inconclusive: true;
     DataCheckUnavailable = "data-check-unavailable", Blocker(ByCode),
@@ -161,7 +171,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "confirm that it was intended. The `*offsets.json` files below PLAN/state contain the earlier offsets";
     DataChecked = "data-checked", Info,
         summary: "the data check found no unexplained loss",
-        impact: "the check does not detect changed bytes in a segment";
+        impact: "a run reads only a few batches of each replica, around its restarts";
     BrokerOffline = "broker-offline", Warning,
         summary: "a broker that hosts replicas is offline",
         impact: "its partitions are under-replicated",

@@ -8,10 +8,11 @@ use kraft_bridge_plan::sequencer::Next;
 use kraft_bridge_protocol::NodeId;
 
 use super::judge::{self, gap};
-use super::read::{checker, read_segments, rebalances_leaders};
+use super::peers::Differences;
+use super::read::{NOT_COMPARED, checker, read_segments, rebalances_leaders};
 use super::steps::list_segments;
 use super::{BrokerRecord, Listing, ReplicaChanges, Restart};
-use crate::{Context, Store, Verdict};
+use crate::{Context, Origin, Store, Verdict};
 
 /// Records the replicas of running brokers.
 ///
@@ -90,13 +91,14 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         records,
     };
     if !records.is_empty() {
-        match checker(plan)?.compare_replicas(&restart) {
+        match checker(plan)?.examine_replicas(&restart, &store.suspects().read()?.unwrap_or_default()) {
             Ok(found) => changes = found,
             Err(error) => changes
                 .findings
                 .push(gap("the replicas were not checked", &error)),
         }
     }
+    keep_suspects(context, &changes.differences);
     let has_loss = changes
         .findings
         .iter()
@@ -122,6 +124,37 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         }
         Ok(())
     })
+}
+
+/// Compares the replicas of the `running` cluster with each other, before its first stop.
+pub(super) fn check_peers(context: &mut Context<'_>, running: &Listing) -> anyhow::Result<Verdict> {
+    let suspects = context.store().suspects().read()?.unwrap_or_default();
+    match checker(context.plan)?.examine_cluster(&context.broker_ids(), running, &suspects) {
+        Ok(differences) => {
+            keep_suspects(context, &differences);
+            Ok(judge::peers(context.expected, differences).without_halt())
+        }
+        Err(error) => Ok(context
+            .expected
+            .verdict(Origin::Step, vec![gap(NOT_COMPARED, &error)])),
+    }
+}
+
+/// Stores the offsets at which replicas differ. A failure must not prevent the stop of a harmful broker.
+fn keep_suspects(context: &mut Context<'_>, differences: &Differences) {
+    let record = context.store().suspects();
+    let update = || {
+        let mut suspects = record.read()?.unwrap_or_default();
+        for (&broker, replicas) in &differences.suspects {
+            suspects.entry(broker).or_default().extend(replicas.clone());
+        }
+        record.write(&suspects)
+    };
+    if !differences.suspects.is_empty()
+        && let Err(error) = update()
+    {
+        context.note_gap(gap("the next run may not find these differences again", &error));
+    }
 }
 
 /// Gives `verify PLAN` the listing of `restarted` brokers, so that it sees a loss, and later its repair.

@@ -31,6 +31,9 @@ const SPREAD_IMPACT: &str = "the other replicas delete these records too while t
     at any time";
 const SPREAD_FIX: &str = "stop this broker now, unless the run has done so. While another replica leads, move the \
     partition's directory out of this broker's log directory. At its next start, the broker copies the partition";
+const NO_PEER_FIX: &str = "no in-sync replica is known to be intact, so delete no log. Stop this broker, remove \
+    .kafka_cleanshutdown from its log directory, and copy the partition's directory to a safe place. At its next start, \
+    Kafka rebuilds the indexes, and TRUNCATES the log at a corrupt batch. To keep the replica as it is, accept this finding";
 
 /// Effect of a rule on the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,6 +72,9 @@ rules! {
     RecordsDeleted = RecordsDeleted, Problem, retry: false;
     LossSpreads = SegmentLost, Problem, retry: false;
     SegmentLost = SegmentLost, Problem, retry: false;
+    PeerHasRecords = SegmentLost, Problem, retry: false;
+    ReplicaDiffers = ReplicaDiffers, Problem, retry: false;
+    NoIntactPeer = ReplicaDiffers, Problem, retry: false;
     ReplicaIncomplete = SegmentLost, Problem, retry: true;
     RemoteUnreadable = RemoteRecordsUnreadable, Problem, retry: true;
     NoLeader = PartitionWithoutLeader, Problem, retry: true;
@@ -139,6 +145,15 @@ impl Observation {
         rule.with(format!("{consequence}: {error}"))
     }
 
+    pub(super) fn with_rule(self, rule: Rule) -> Observation {
+        Observation { rule, ..self }
+    }
+
+    /// Returns true for a loss or damage, as opposed to a gap or a reason.
+    pub(super) fn is_problem(&self) -> bool {
+        self.rule.row().1 == Effect::Problem
+    }
+
     fn hanging(transactions: &Fetched<OpenTransactions>) -> Vec<Observation> {
         match transactions {
             Ok(open) => open
@@ -154,9 +169,12 @@ impl Observation {
             Some(replica) => self.rule.row().0.at_key("replica", replica, &self.problem),
             None => self.rule.row().0.at(path, &self.problem),
         };
-        if self.rule == Rule::LossSpreads {
-            finding = finding.with_advice(SPREAD_IMPACT, SPREAD_FIX);
-        }
+        finding = match self.rule {
+            Rule::LossSpreads => finding.with_advice(SPREAD_IMPACT, SPREAD_FIX),
+            Rule::PeerHasRecords => finding.with_fix(Code::ReplicaDiffers.info().fix),
+            Rule::NoIntactPeer => finding.with_fix(NO_PEER_FIX),
+            _ => finding,
+        };
         if is_ignored {
             finding.severity = Severity::Info;
         }

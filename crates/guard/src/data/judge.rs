@@ -11,6 +11,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::plain_text;
 
 use super::compare::Comparison;
+use super::peers::Differences;
 use super::{DataResult, Listing, ReplicaChanges, Restart};
 use crate::{Expected, Origin, Verdict};
 
@@ -26,13 +27,23 @@ pub(crate) fn recording(expected: Expected<'_>, mut findings: Vec<Finding>) -> V
 
 /// Stops the brokers with a loss that the other replicas would adopt, in every direction.
 pub(crate) fn spreading(expected: Expected<'_>, losses: BTreeMap<NodeId, Vec<Finding>>) -> Verdict {
+    halt_blocked(expected, losses, Harm::LostRecords)
+}
+
+/// Judges the differences between replicas, in every direction: the next stop could elect a damaged one.
+pub(super) fn peers(expected: Expected<'_>, differences: Differences) -> Verdict {
+    halt_blocked(expected, differences.exposed, Harm::DamagedReplica)
+        .and(expected.verdict(Origin::Step, differences.findings))
+}
+
+fn halt_blocked(expected: Expected<'_>, losses: BTreeMap<NodeId, Vec<Finding>>, harm: Harm) -> Verdict {
     let (mut verdict, mut harmful) = (Verdict::default(), Vec::new());
     for (broker, findings) in losses {
         let own = expected.verdict(Origin::Step, findings);
         harmful.extend(own.is_blocked().then_some(broker));
         verdict = verdict.and(own);
     }
-    verdict.halting(harmful, Harm::LostRecords)
+    verdict.halting(harmful, harm)
 }
 
 /// Judges the replicas of brokers that have caught up. `is_copy_expected` if the restart has moved them to other volumes.
@@ -58,6 +69,7 @@ pub(crate) fn comparison(
         downgrade_blockers(&mut findings);
     }
     let mut verdict = spreading(expected, changes.spreading).and(recording(expected, findings));
+    verdict.add(peers(expected, changes.differences));
     let restoration = changes.restoration;
     let is_needed = !restoration.log_starts.is_empty() || !restoration.leaders.is_empty();
     if is_needed && verdict.next == Next::Continue && !expected.is_dry_run {

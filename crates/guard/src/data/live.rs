@@ -119,6 +119,20 @@ impl LivePartition {
     pub(crate) fn awaits_election(&self, broker: NodeId) -> bool {
         self.leader != Some(broker) && self.replicas.first() == Some(&broker)
     }
+
+    /// Returns true if `broker` is the leader, or if Kafka elects it as soon as it can.
+    pub(super) fn may_lead(&self, broker: NodeId) -> bool {
+        self.leader == Some(broker) || self.awaits_election(broker)
+    }
+
+    /// Returns the in-sync replica to compare that on `broker` with: the leader, if possible.
+    pub(super) fn peer_of(&self, broker: NodeId) -> Option<NodeId> {
+        self.leader
+            .iter()
+            .chain(&self.isr)
+            .copied()
+            .find(|&id| id != broker)
+    }
 }
 
 /// The log of a leader or a follower.

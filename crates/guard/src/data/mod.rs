@@ -9,11 +9,12 @@
 //!
 //! A high watermark alone proves nothing, because producers refill a partition that was emptied. The check
 //! therefore requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101).
-//! Every record below that offset was written before the migration. Record contents are not read.
+//! Every record below that offset was written before the migration. It reads no records.
 //! After a revert, the metadata log takes the place of ZooKeeper. An online migration records its baseline
 //! from the running brokers (`online`).
 //!
 //! `replicas` covers the offsets of the followers, `segments` the files of every replica, and `remote` tiered storage.
+//! `peers` reads a few batches from each replica and from another one.
 //! `restart` compares one broker before and after a restart, and `judge` decides which differences stop a run. A run calls
 //! `check` around each restart, and `steps` for the whole cluster.
 
@@ -27,6 +28,7 @@ pub(crate) mod judge;
 pub(crate) mod live;
 mod online;
 mod partitions;
+pub(crate) mod peers;
 mod purged;
 mod read;
 mod recording;

@@ -14,16 +14,20 @@ use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId};
 
+use super::baseline::TopicPartition;
 use super::compare::Rule;
 use super::fetch::{Fetcher, locate};
 use super::judge::gap;
 use super::live::{LiveCluster, get};
+use super::peers::{CLUSTER_BUDGET, Differences, RESTART_BUDGET, Subjects, Suspects};
 use super::restart::Outcome;
 use super::{BrokerRecord, DataCheckOptions, DataChecker, Listing, RETRY_INTERVAL, ReplicaChanges, Restart};
 use crate::{Context, Store};
 
 /// The time for which failed requests are repeated, because leaders change and brokers load their replicas.
 pub(crate) const SETTLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(super) const NOT_COMPARED: &str = "the replicas were not compared with each other";
 
 /// Returns a checker for the plan's brokers that has read no recording.
 ///
@@ -75,6 +79,10 @@ pub(super) fn rebalances_leaders(plan: &Plan) -> anyhow::Result<bool> {
     Ok(true)
 }
 
+fn current_epoch(live: &LiveCluster, key: &TopicPartition) -> LeaderEpoch {
+    get(&live.partitions, key).map_or(LeaderEpoch(-1), |partition| partition.leader_epoch)
+}
+
 impl DataChecker {
     /// Returns the records of brokers that are about to stop. The findings include the followers whose loss would spread
     /// if they became leaders.
@@ -87,10 +95,8 @@ impl DataChecker {
         restart: &Restart<'_>,
     ) -> anyhow::Result<(BTreeMap<NodeId, BrokerRecord>, Vec<Finding>)> {
         let purged = mem::take(&mut self.plan.purged);
-        let outcome = self.settle(restart, |fetcher, live| {
-            fetcher.add_offsets(live, |live, key| {
-                get(&live.partitions, key).map_or(LeaderEpoch(-1), |partition| partition.leader_epoch)
-            });
+        let (outcome, _) = self.settle(restart, |fetcher, live| {
+            fetcher.add_offsets(live, current_epoch);
             fetcher.add_retained(live, true);
             restart.record(live, &purged, wall())
         })?;
@@ -103,12 +109,71 @@ impl DataChecker {
     ///
     /// Fails if no broker responds.
     pub fn compare_replicas(mut self, restart: &Restart<'_>) -> anyhow::Result<ReplicaChanges> {
-        let outcome = self.settle(restart, |fetcher, live| {
+        Ok(self.compare_records(restart)?.0.into_changes())
+    }
+
+    /// Like [`DataChecker::compare_replicas`], and compares the replicas without a loss with their peers.
+    pub(super) fn examine_replicas(
+        mut self,
+        restart: &Restart<'_>,
+        suspects: &Suspects,
+    ) -> anyhow::Result<ReplicaChanges> {
+        let (outcome, mut live) = self.compare_records(restart)?;
+        for (key, _) in outcome.found.iter().filter(|(_, found)| found.is_problem()) {
+            live.partitions.remove(key);
+        }
+        let mut changes = outcome.into_changes();
+        if changes.spreading.is_empty() {
+            let subjects = Subjects {
+                brokers: restart.brokers,
+                listing: restart.listing,
+                end_before: &|broker, key| restart.recorded_end(broker, key),
+                suspects,
+                budget: RESTART_BUDGET,
+            };
+            match self.compare_peers(&live, &subjects) {
+                Ok(differences) => changes.add(differences),
+                Err(error) => changes.findings.push(gap(NOT_COMPARED, &error)),
+            }
+        }
+        Ok(changes)
+    }
+
+    /// Compares all replicas of a running cluster with their peers. `listing` has the segments of the `brokers`.
+    pub(super) fn examine_cluster(
+        mut self,
+        brokers: &[NodeId],
+        listing: &Listing,
+        suspects: &Suspects,
+    ) -> anyhow::Result<Differences> {
+        let restart = Restart {
+            brokers,
+            listing,
+            records: &BTreeMap::new(),
+        };
+        let (outcome, live) = self.settle(&restart, |fetcher, live| {
+            fetcher.add_offsets(live, current_epoch);
+            fetcher.add_retained(live, false);
+            restart.compare_starts(live, wall())
+        })?;
+        let subjects = Subjects {
+            brokers,
+            listing,
+            end_before: &|_, _| None,
+            suspects,
+            budget: CLUSTER_BUDGET,
+        };
+        let mut differences = self.compare_peers(&live, &subjects)?;
+        differences.findings.extend(outcome.into_changes().findings);
+        Ok(differences)
+    }
+
+    fn compare_records(&mut self, restart: &Restart<'_>) -> anyhow::Result<(Outcome, LiveCluster)> {
+        self.settle(restart, |fetcher, live| {
             fetcher.add_offsets(live, |_, key| restart.recorded_epoch(key));
             fetcher.add_retained(live, false);
             restart.compare(live, wall())
-        })?;
-        Ok(outcome.into_changes())
+        })
     }
 
     /// Runs `attempt` on the partitions of the brokers until its requests succeed. A difference must appear twice,
@@ -117,7 +182,7 @@ impl DataChecker {
         &mut self,
         restart: &Restart<'_>,
         mut attempt: impl FnMut(&mut Fetcher<'_>, &mut LiveCluster) -> Outcome,
-    ) -> anyhow::Result<Outcome> {
+    ) -> anyhow::Result<(Outcome, LiveCluster)> {
         let (clock, mut is_first) = (Clock::start(), true);
         let had_replicas = restart.records.values().any(|record| !record.is_empty());
         loop {
@@ -133,12 +198,12 @@ impl DataChecker {
                         .flat_map(|partition| &partition.replicas)
                         .any(|id| restart.brokers.contains(id))
                 });
-                Ok(attempt(&mut fetcher, &mut live))
+                Ok((attempt(&mut fetcher, &mut live), live))
             });
             let is_clean = result
                 .as_ref()
-                .is_ok_and(|outcome| outcome.found.is_empty() && outcome.spreading.is_empty());
-            let is_loading = result.as_ref().map_or(had_replicas, |outcome| {
+                .is_ok_and(|(outcome, _)| outcome.found.is_empty() && outcome.spreading.is_empty());
+            let is_loading = result.as_ref().map_or(had_replicas, |(outcome, _)| {
                 outcome
                     .found
                     .iter()

@@ -96,6 +96,18 @@ impl LiveCluster {
         }))
     }
 
+    /// Like [`LiveCluster::lost_start`], for a follower of which nothing was recorded.
+    pub(super) fn unexplained_start(
+        &self,
+        broker: NodeId,
+        key: &TopicPartition,
+        is_purged_to: impl Fn(Offset) -> bool,
+        now: Timestamp,
+    ) -> Fetched<Option<Observation>> {
+        let loss = self.lost_start(broker, key, (Offset(0), Retention::default()), is_purged_to, now)?;
+        Ok(loss.map(|loss| loss.with_rule(Rule::PeerHasRecords)))
+    }
+
     /// Returns the loss of an in-sync replica that ends before the offset `committed`.
     pub(super) fn lost_end(
         &self,
@@ -166,12 +178,21 @@ impl Fetcher<'_> {
         replicas: impl Iterator<Item = (NodeId, &'k TopicPartition)>,
         time: Timestamp,
     ) -> BTreeMap<TopicPartition, Fetched<Offset>> {
+        self.search_replicas(replicas, |_| time)
+    }
+
+    /// Like [`Fetcher::replica_offsets`], with a time for each partition.
+    pub(super) fn search_replicas<'k>(
+        &mut self,
+        replicas: impl Iterator<Item = (NodeId, &'k TopicPartition)>,
+        time: impl Fn(&TopicPartition) -> Timestamp,
+    ) -> BTreeMap<TopicPartition, Fetched<Offset>> {
         self.in_batches(replicas, |fetcher, broker, keys| {
             let request = ListOffsetsRequest {
                 replica_id: Some(DEBUGGING_REPLICA),
                 ..Default::default()
             };
-            fetcher.search_each(broker, keys, request, |_| time, |found| found.offset)
+            fetcher.search_each(broker, keys, request, &time, |found| found.offset)
         })
     }
 

@@ -16,6 +16,7 @@ use kraft_bridge_site::Outputs;
 use kraft_bridge_site::files::recreate;
 use serde::{Deserialize, Serialize};
 
+use super::check::check_peers;
 use super::judge::{self, gap};
 use super::read::{checker, common_options, listing, read_segments};
 use super::{DataCheckOptions, Listing, Listings};
@@ -36,7 +37,8 @@ pub struct DataResult {
     pub notices: Vec<Notice>,
 }
 
-/// Replaces the recordings with those of the `running` cluster, unless that would hide a known loss.
+/// Replaces the recordings with those of the `running` cluster, unless that would hide a known loss, or a difference
+/// between replicas.
 ///
 /// # Errors
 ///
@@ -44,6 +46,12 @@ pub struct DataResult {
 pub fn record_cluster(context: &mut Context<'_>, running: &Listing) -> anyhow::Result<Verdict> {
     let (store, losses) = (context.store(), remaining_losses(context, running)?);
     let verdict = context.expected.verdict(Origin::Step, losses);
+    let verdict = context.complete(verdict, |context, verdict| {
+        if !verdict.is_blocked() {
+            verdict.add(check_peers(context, running)?);
+        }
+        Ok(())
+    })?;
     if verdict.is_blocked() {
         return Ok(verdict);
     }

@@ -100,6 +100,26 @@ impl ReplicaListing {
         self.segments.first().map(|first| first.base)
     }
 
+    /// Returns the last offset before each segment but the first. Each has the bytes per offset of the segment that should
+    /// contain it, in percent of the median. That is about 50 if the segment after it is missing.
+    pub fn segment_ends(&self) -> Vec<(Offset, u64)> {
+        let pairs = self.segments.iter().zip(self.segments.iter().skip(1));
+        let ends = Vec::from_iter(pairs.map(|(segment, next)| {
+            let offsets = next.base.0.abs_diff(segment.base.0).max(1);
+            (
+                Offset(next.base.0.saturating_sub(1)),
+                segment.bytes[0].saturating_mul(100) / offsets,
+            )
+        }));
+        let mut densities = Vec::from_iter(ends.iter().map(|(_, density)| *density));
+        densities.sort_unstable();
+        let median = densities
+            .get(densities.len() / 2)
+            .map_or(1, |median| (*median).max(1));
+        let relative = |(end, density): (Offset, u64)| (end, density.saturating_mul(100) / median);
+        ends.into_iter().map(relative).collect()
+    }
+
     /// Returns true if a segment has this base offset.
     pub fn has_segment_at(&self, base: Offset) -> bool {
         self.at(base).is_some()

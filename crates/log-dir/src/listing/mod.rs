@@ -24,8 +24,9 @@ use super::offsets::checkpoint;
 use super::plan::topic_id;
 use super::readers::read_all;
 use super::replica_name::{ReplicaKind, ReplicaName};
-use super::scan::{HIGH_WATERMARKS, entries, file_names, read};
+use super::scan::{HIGH_WATERMARKS, RECOVERY_POINTS, entries, file_names, read};
 
+const CLEANER_OFFSETS: &str = "cleaner-offset-checkpoint";
 /// The number of times that a directory is read while a broker renames its files.
 const ATTEMPTS: usize = 5;
 
@@ -39,6 +40,12 @@ pub struct ReplicaListing {
     topic_id: Option<String>,
     /// The checkpointed high watermark. A follower does not truncate the records below it.
     high_watermark: Offset,
+    /// The checkpointed recovery point. After a clean restart, it is where the log ended, until a segment is rolled.
+    #[serde(default)]
+    pub recovery_point: Option<Offset>,
+    /// True if the log cleaner has compacted the replica, whatever its topic's current policy.
+    #[serde(default)]
+    pub is_cleaned: bool,
     /// The segments in offset order.
     segments: Vec<Segment>,
 }
@@ -67,6 +74,8 @@ fn list_directory(directory: &Path) -> Result<BrokerListing, BrokerDirError> {
     let is_running = DirLock::is_held(directory)?;
     // This comes first, so that the listed files contain every record below the high watermark.
     let high_watermarks = checkpoint(&directory.join(HIGH_WATERMARKS))?;
+    let recovery_points = checkpoint(&directory.join(RECOVERY_POINTS))?;
+    let cleaned = checkpoint(&directory.join(CLEANER_OFFSETS))?;
     let replicas = read_all(entries(directory)?, |(name, is_directory)| {
         let parsed = ReplicaName::parse(&name).filter(|it| is_directory && it.kind == ReplicaKind::Current);
         let Some(parsed) = parsed else { return Ok(None) };
@@ -74,11 +83,13 @@ fn list_directory(directory: &Path) -> Result<BrokerListing, BrokerDirError> {
         let Some(segments) = stable_segments(&path, is_running)? else {
             return Ok(None);
         };
-        let high_watermark = high_watermarks.get(&(parsed.topic, parsed.partition));
+        let key = (parsed.topic, parsed.partition);
         let metadata = read(&path.join(PARTITION_METADATA))?;
         let replica = ReplicaListing {
             topic_id: metadata.and_then(|content| Some(topic_id(&content).ok()?.to_string())),
-            high_watermark: high_watermark.copied().unwrap_or_default(),
+            high_watermark: high_watermarks.get(&key).copied().unwrap_or_default(),
+            recovery_point: recovery_points.get(&key).copied(),
+            is_cleaned: cleaned.contains_key(&key),
             segments,
         };
         Ok::<_, FileError>(Some((name, replica)))

@@ -20,6 +20,8 @@ fn listing(high_watermark: i64, segments: &str) -> ReplicaListing {
         }
     };
     ReplicaListing {
+        recovery_point: None,
+        is_cleaned: false,
         topic_id: Some("a".to_owned()),
         high_watermark: Offset(high_watermark),
         segments: segments.split(' ').map(segment).collect(),

@@ -32,13 +32,15 @@ pub enum Next {
     Halt(Vec<NodeId>, Harm),
 }
 
-/// The way in which a broker that has started would delete data.
+/// The way in which a broker that has started would delete data, or serve wrong data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Harm {
     /// It retains less than before its stop.
     ShorterRetention,
     /// It has lost its oldest records, and the followers of a leader adopt its log start offset.
     LostRecords,
+    /// It leads, or is about to lead, with a replica that consumers cannot read correctly.
+    DamagedReplica,
 }
 
 /// The reason why a check, an action or a run has failed. The journal and the JSON output have its message.
@@ -115,6 +117,7 @@ impl fmt::Display for Halt {
         let cause = match self.harm {
             Harm::ShorterRetention => "with a shorter retention",
             Harm::LostRecords => "without its oldest records",
+            Harm::DamagedReplica => "with a damaged replica",
         };
         let harm = format!("{} started {cause}", named("broker", &self.harmful));
         write!(f, "{}, ", self.exits.iter().chain([&harm]).join("\n"))?;

@@ -5,6 +5,7 @@ pub(super) mod record;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_log_dir::listing::ReplicaListing;
 use kraft_bridge_plan::sequencer::Restoration;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp};
 
@@ -13,7 +14,9 @@ use super::Listing;
 use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule, restart_findings};
 use super::live::{FetchError, Fetched, LiveCluster, get};
-use super::replicas::name;
+use super::peers::Differences;
+use super::purged::is_purged;
+use super::replicas::{is_repartition_topic, name};
 
 /// The brokers that stop or have started.
 pub struct Restart<'a> {
@@ -35,6 +38,8 @@ pub struct ReplicaChanges {
     /// The log start offsets and the leaderships that these brokers had before their stops, in the partitions of which
     /// they have lost nothing.
     pub restoration: Restoration,
+    /// The differences between the other replicas and their peers.
+    pub differences: Differences,
 }
 
 /// The result of one attempt.
@@ -64,13 +69,13 @@ impl Restart<'_> {
                     .or_default()
                     .insert(name(key), record);
             }
-            self.check_successors(&replica, &mut outcome);
+            self.check_successors(&replica, purged, &mut outcome);
         }
         outcome
     }
 
     /// Adds the losses of the followers that can take over from `replica`, if it is a leader.
-    fn check_successors(&self, replica: &Replica<'_>, outcome: &mut Outcome) {
+    fn check_successors(&self, replica: &Replica<'_>, purged: &BTreeSet<String>, outcome: &mut Outcome) {
         let partition = get(&replica.live.partitions, replica.key).ok();
         let Some(led) = partition.filter(|it| it.leader == Some(replica.broker)) else {
             return;
@@ -81,12 +86,37 @@ impl Restart<'_> {
                 listing: None,
                 ..*replica
             };
-            match self.recorded(&follower).map(|before| follower.lost_start(before)) {
-                Some(Ok(Some(loss))) => outcome.found.push((replica.key.clone(), loss)),
-                Some(Err(error)) => outcome.add_gap(&follower, "checked", &error),
-                _ => {}
+            let Replica { key, live, now, .. } = follower;
+            let loss = match self.recorded(&follower) {
+                Some(before) => follower.lost_start(before),
+                None => live.unexplained_start(broker, key, |_| is_purged(&key.0, purged), now),
+            };
+            match loss {
+                Ok(loss) => outcome.found.extend(loss.map(|loss| (key.clone(), loss))),
+                Err(error) => outcome.add_gap(&follower, "checked", &error),
             }
         }
+    }
+
+    /// Finds the in-sync followers that have lost their oldest segments. No record is needed.
+    pub(super) fn compare_starts(&self, live: &LiveCluster, now: Timestamp) -> Outcome {
+        let mut outcome = Outcome::default();
+        for Replica { broker, key, .. } in self.replicas(live, now) {
+            let first = self
+                .listing
+                .get(broker, &name(key))
+                .and_then(ReplicaListing::first_offset);
+            // Unlike DeleteRecords, a loss ends where a segment does.
+            let is_purged_to =
+                |start| is_repartition_topic(&key.0) || first.is_some_and(|first| first < start);
+            // The recording of the offsets reports the replicas that cannot be read.
+            if get(&live.partitions, key).is_ok_and(|partition| partition.isr.contains(&broker))
+                && let Ok(Some(loss)) = live.unexplained_start(broker, key, is_purged_to, now)
+            {
+                outcome.found.push((key.clone(), loss));
+            }
+        }
+        outcome
     }
 
     pub(crate) fn compare(&self, live: &LiveCluster, now: Timestamp) -> Outcome {
@@ -148,6 +178,11 @@ impl Restart<'_> {
         before.filter(|before| !replica.is_recreated(before))
     }
 
+    /// Returns the end of a replica's committed records before its stop; `None` if it was not recorded.
+    pub(super) fn recorded_end(&self, broker: NodeId, key: &TopicPartition) -> Option<Offset> {
+        Some(self.records.get(&broker)?.get(&name(key))?.end)
+    }
+
     pub(super) fn recorded_epoch(&self, key: &TopicPartition) -> LeaderEpoch {
         let name = name(key);
         let records = self
@@ -155,6 +190,17 @@ impl Restart<'_> {
             .iter()
             .filter_map(|id| self.records.get(id)?.get(&name));
         records.map(|it| it.leader_epoch).max().unwrap_or(LeaderEpoch(-1))
+    }
+}
+
+impl ReplicaChanges {
+    /// Adds the result of the comparison with the peers. A replica that differs gets no leadership back.
+    pub(super) fn add(&mut self, differences: Differences) {
+        self.restoration.leaders.retain(|topic, leaders| {
+            leaders.retain(|&(index, broker)| !differences.includes(broker, &(topic.clone(), index)));
+            !leaders.is_empty()
+        });
+        self.differences = differences;
     }
 }
 
@@ -168,6 +214,7 @@ impl Outcome {
             spreading: self.spreading,
             findings: restart_findings(self.found),
             restoration: self.restoration,
+            differences: Differences::default(),
         }
     }
 

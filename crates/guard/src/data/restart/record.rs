@@ -26,7 +26,7 @@ pub struct ReplicaRecord {
     pub(super) was_leader: bool,
     start: Offset,
     /// The exclusive end of its committed records up to that epoch.
-    end: Offset,
+    pub(super) end: Offset,
     /// The first offset that consumers could read from the leader.
     leader_start: Offset,
     retention: Retention,
@@ -102,13 +102,12 @@ impl Replica<'_> {
             broker, key, live, ..
         } = *self;
         let partition = get(&live.partitions, key).ok()?;
-        let may_lead = partition.leader == Some(broker) || partition.replicas.first() == Some(&broker);
         let losses = [self.lost_start(before), self.lost_first_segments(before)];
         let is_lost = losses.iter().any(|it| matches!(it, Ok(Some(_))));
         let start = |id| Some((live.replica(id, key).ok()?.start, id));
         let (own, _) = start(broker)?;
         let (lowest, intact) = partition.isr.iter().copied().filter_map(start).min()?;
-        (may_lead && is_lost && lowest < own).then(|| {
+        (partition.may_lead(broker) && is_lost && lowest < own).then(|| {
             let problem = format!(
                 "the log has lost offsets {lowest} to {}, which broker {intact} still has",
                 own.0 - 1

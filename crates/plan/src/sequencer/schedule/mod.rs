@@ -89,7 +89,7 @@ schedule! {
 
     /// The same, for controllers and in an outage.
     InSync:          again Started(ready_launches),                    Node,    NextStart,    always;
-    /// The brokers have the records that they had before their stops. The run then restores lost log start offsets and leaderships.
+    /// The brokers have the records that they had before their stops, and serve them like their peers. The run then restores lost log start offsets and leaderships.
     InSync:          check Replicas(ready_brokers: Vec<NodeId>),       Node,    NextStart,    has_awaited_replicas;
 
     /// In a migration, after the first restart of a rolling restart: the clients that the broker has taken over are still active.
