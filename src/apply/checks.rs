@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use kraft_bridge_guard::{
-    Context, Expected, Verdict, activity, clients, clocks, data, settings, transactions,
+    Context, Expected, Verdict, activity, clients, clocks, data, listeners, settings, transactions,
 };
 use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_plan::sequencer::{Check, Goal, Next, Position, Progress, Restart, RevertTask, Task};
@@ -31,6 +31,8 @@ impl Driver<'_> {
             }
             Check::Transactions(point) => self.guard(|context| Ok(transactions::check(context, point))),
             Check::Clocks(brokers) => self.guard(|context| clocks::check(context, &brokers)),
+            Check::RecordListeners(brokers) => self.guard(|context| listeners::record(context, &brokers)),
+            Check::Listeners(brokers) => self.guard(|context| listeners::check(context, &brokers)),
             Check::Activity(extent) => self.guard(|context| activity::check(context, extent)),
             Check::RecordActivity => passed(self.with_context(|context| activity::record(context, watch))),
             Check::RecordReplicas(brokers) => self.guard(|context| data::record_replicas(context, &brokers)),

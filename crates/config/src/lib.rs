@@ -75,7 +75,7 @@ pub use jaas::{DigestCredentials, JaasError, LoginModuleError, login_module_clas
 pub use kafka::{KafkaConfig, log_dirs};
 pub use keys::listener_prefix;
 pub(crate) use listeners::Listeners;
-pub use listeners::{protocol_for_listener_name, protocol_name};
+pub use listeners::{protocol_for_listener_name, protocol_name, uses_tls_and_sasl};
 pub use properties::Properties;
 pub use protection::{ProtectedListener, Protection, legacy_listeners};
 pub(crate) use quorum::QuorumSettings;

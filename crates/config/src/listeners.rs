@@ -270,7 +270,7 @@ pub fn protocol_name(protocol: SecurityProtocol) -> &'static str {
 }
 
 /// Returns whether a security protocol uses TLS, and whether it uses SASL.
-pub(super) fn uses_tls_and_sasl(protocol: SecurityProtocol) -> (bool, bool) {
+pub fn uses_tls_and_sasl(protocol: SecurityProtocol) -> (bool, bool) {
     use SecurityProtocol::{SaslPlaintext, SaslSsl, Ssl};
     (
         matches!(protocol, Ssl | SaslSsl),

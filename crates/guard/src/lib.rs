@@ -15,6 +15,7 @@ pub mod clients;
 pub mod clocks;
 mod context;
 pub mod data;
+pub mod listeners;
 mod restore;
 pub mod settings;
 #[cfg(test)]

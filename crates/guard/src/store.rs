@@ -10,6 +10,7 @@
 //! data/replicas-ID.passed.json     the last record whose comparison has passed
 //! revert-data/                     stopped.json and latest.json for a revert
 //! damaged-replicas.json            the offsets at which replicas have differed from their peers
+//! node-ID.listeners.json           a broker's listeners before its last stop
 //! last-data-check.json             the result of the last data check
 //! client-activity.json             the activity of the clients
 //! ```
@@ -32,6 +33,7 @@ use serde::de::DeserializeOwned;
 use crate::activity::Tracker;
 use crate::data::peers::Suspects;
 use crate::data::{BrokerRecord, DataResult, Listing, Listings, OnlineRecording};
+use crate::listeners::Listeners;
 use crate::settings::Reading;
 
 /// The records of one plan.
@@ -97,6 +99,10 @@ impl<'a> Store<'a> {
 
     pub(crate) fn suspects(self) -> Record<Suspects> {
         Record::at(self.plan.state().join("damaged-replicas.json"))
+    }
+
+    pub(crate) fn listeners(self, broker: NodeId) -> Record<Listeners> {
+        Record::at(self.plan.state().join(format!("node-{broker}.listeners.json")))
     }
 
     pub(crate) fn settings(self, node: NodeId) -> Record<Reading> {

@@ -78,6 +78,17 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
 
     "Applications: activity", DEFAULT:
 
+    ListenerChanged = "listener-changed", Blocker(ByCode),
+        summary: "a listener of a restarted broker no longer responds as it did before the stop",
+        impact: "its clients may be unable to connect, also to each broker that restarts later",
+        fix: "a broker reads its key stores at each start, so check those of every broker for a change. Restore them, \
+            stop this broker, and run the command again, which starts it. If the change is intended and a client \
+            connects to this listener, accept this finding";
+    ListenerNotChecked = "listener-not-checked", Warning,
+        summary: "a listener of a restarted broker could not be compared with its state before the stop",
+        impact: "its clients may be unable to connect",
+        fix: "connect to it with one of its clients, or run the command on a host that reaches it",
+        is_inconclusive: true;
     PartitionStopped = "partition-stopped", Blocker(ByCode),
         summary: "a topic received records at a steady rate until a restarted broker became its leader",
         impact: "its producer may be failing, possibly without an error",

@@ -123,6 +123,8 @@ impl Driver {
                 | Check::LogStarts(_)
                 | Check::Started(_)
                 | Check::Clocks(_)
+                | Check::RecordListeners(_)
+                | Check::Listeners(_)
                 | Check::RecordReplicas(_)
                 | Check::Replicas(_),
             ) => false,

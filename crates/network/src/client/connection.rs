@@ -83,6 +83,23 @@ impl ConnectionSettings {
         ConnectionSettings::with_connector(config, reloading_connector)
     }
 
+    /// Returns the settings for a broker, without credentials. `timeout` limits the TCP connect.
+    pub(super) fn anonymous(
+        tls: Option<TlsConnector>,
+        timeout: Duration,
+        route: Route,
+    ) -> ConnectionSettings {
+        ConnectionSettings {
+            client_id: ClientConfig::default().client_id,
+            request_timeout: timeout,
+            requires_controller: false,
+            address: None,
+            tls: tls.map(|connector| watch::channel(connector).1),
+            credentials: None,
+            route,
+        }
+    }
+
     /// Returns the timeout for an operation that opens a connection: `limit`, extended if necessary so that
     /// a KDC or token endpoint that does not respond is reported instead of the server.
     pub fn setup_timeout(&self, limit: Duration) -> Duration {

@@ -8,8 +8,10 @@
 //! per peer and [`Lane`], for Raft requests to other controllers and control requests to brokers.
 
 mod connection;
+mod handshake;
 mod pool;
 mod sasl;
 
 pub use connection::{ClientConnection, ConnectionSettings, with_timeout};
+pub use handshake::{Handshake, Reach};
 pub use pool::{ConnectionLost, Lane, PeerPool};

@@ -32,6 +32,7 @@ use kraft_bridge_health::{ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::legacy;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_network::clock::{Clock, pause};
@@ -80,6 +81,8 @@ pub struct Observer {
     is_finalized: bool,
     /// The metadata of the last observation, if the log is the source of truth.
     image: Option<MetadataImage>,
+    /// The registrations in ZooKeeper at the last observation.
+    zookeeper_brokers: BTreeMap<NodeId, legacy::Broker>,
     runtime: Runtime,
 }
 
@@ -145,6 +148,7 @@ impl Observer {
             is_first: true,
             is_finalized: false,
             image: None,
+            zookeeper_brokers: BTreeMap::new(),
             runtime: runtime.context("cannot start the async runtime")?,
         })
     }
@@ -228,6 +232,11 @@ impl Observer {
             seen.problems.push(problem.to_owned());
         }
         self.image = metadata.image.filter(|_| is_in_log);
+        self.zookeeper_brokers = metadata
+            .zookeeper
+            .iter()
+            .flat_map(|cluster| cluster.brokers.clone())
+            .collect();
         seen
     }
 
@@ -255,6 +264,23 @@ impl Observer {
         let scopes = ["", &broker.to_string()].map(|name| configs.get(ConfigResource::Broker, name));
         let entries = scopes.into_iter().flatten().flatten();
         Some(entries.map(|(key, value)| (key.clone(), value.clone())).collect())
+    }
+
+    /// Returns the advertised listeners of `broker` by name, at the last observation; `None` if it had no registration.
+    pub fn listeners(&self, broker: NodeId) -> Option<BTreeMap<String, legacy::Endpoint>> {
+        if let Some(registration) = self.zookeeper_brokers.get(&broker) {
+            return Some(registration.endpoints.clone());
+        }
+        let endpoints = self.image.as_ref()?.brokers.get(&broker)?.end_points.iter();
+        let by_name = endpoints.map(|endpoint| {
+            let listener = legacy::Endpoint {
+                host: endpoint.host.clone(),
+                port: endpoint.port,
+                security_protocol: endpoint.security_protocol,
+            };
+            (endpoint.name.clone(), listener)
+        });
+        Some(by_name.collect())
     }
 
     /// Derives the state of a migration with Apache Kafka's controllers. Waits for a write that is merely pending.

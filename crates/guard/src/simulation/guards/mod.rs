@@ -5,6 +5,7 @@ mod addresses;
 mod clients;
 mod clocks;
 mod data;
+mod listeners;
 mod settings;
 mod transactions;
 
@@ -16,6 +17,7 @@ use kraft_bridge_protocol::NodeId;
 
 use self::activity::ActivityModel;
 pub(super) use self::data::DataModel;
+use self::listeners::ListenerModel;
 pub(super) use self::settings::SettingsModel;
 use self::transactions::TransactionModel;
 use super::driver::Driver;
@@ -25,6 +27,7 @@ use crate::{Expected, Verdict};
 #[derive(Clone, Default)]
 pub(super) struct Guards {
     activity: ActivityModel,
+    listeners: ListenerModel,
     /// True if the brokers have counted requests that the target release rejects.
     has_old_client: bool,
     /// True if broker 1 cannot connect to the controllers.
@@ -89,6 +92,8 @@ impl Driver {
                 Verdict::default()
             }
             Check::RecordActivity => Verdict::default(),
+            Check::RecordListeners(brokers) => guards.listeners.record(brokers),
+            Check::Listeners(brokers) => guards.listeners.check(expected, brokers),
             Check::Activity(extent) => guards.activity.check(expected, *extent),
             Check::RecordReplicas(brokers) => cluster.record_replicas(expected, brokers),
             Check::LogStarts(brokers) => cluster.check_log_starts(expected, brokers),

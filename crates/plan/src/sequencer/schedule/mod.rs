@@ -39,73 +39,77 @@ use super::{Launch, Programs, Restart};
 use crate::restart::RestartPoint;
 
 schedule! {
-    // moment        check                                             per      valid until   condition
+    // moment        check                                               per      valid until   condition
     /// The plan's files were not edited, or still pass `preflight`. Only in a migration.
-    AfterPause:      check Edits,                                      Cluster, NextQuestion, is_migration;
+    AfterPause:      check Edits,                                        Cluster, NextQuestion, is_migration;
     /// A rollback or an undo is still possible, because no broker has run in the other mode.
-    Beginning:       check Unstarted,                                  Cluster, NextAction,   reverses_start;
+    Beginning:       check Unstarted,                                    Cluster, NextAction,   reverses_start;
     /// The programs of the remaining steps can start. Before the first step that changes anything.
-    BeforeStep:      check Programs(programs: Programs),               Cluster, NextReplan,   is_changing_step;
+    BeforeStep:      check Programs(programs: Programs),                 Cluster, NextReplan,   is_changing_step;
     /// The same, before each step that cannot be reversed.
-    BeforeStep:      again Programs(programs),                         Cluster, NextStep,     is_irreversible_step;
+    BeforeStep:      again Programs(programs),                           Cluster, NextStep,     is_irreversible_step;
     /// Offline, after a pause: ZooKeeper still has the metadata of the capture.
-    BeforeCheckStep: check Capture,                                    Cluster, NextAction,   relies_on_capture;
+    BeforeCheckStep: check Capture,                                      Cluster, NextAction,   relies_on_capture;
 
     /// Online, before the first restart, and before each stop of a rollback: the activity of the clients is recorded.
-    BeforeChange:    check RecordActivity,                             Cluster, NextAction,   needs_recording;
+    BeforeChange:    check RecordActivity,                               Cluster, NextAction,   needs_recording;
     /// No transaction has become exposed, if the action relies on that.
-    BeforeChange:    check Transactions(restart_point: RestartPoint),  Cluster, NextPause,    exposes_transactions;
+    BeforeChange:    check Transactions(restart_point: RestartPoint),    Cluster, NextPause,    exposes_transactions;
     /// All nodes will restart with the settings that they run with. In a migration, no client is known to fail.
-    BeforeChange:    check Settings(all_restarts: Vec<Restart>),       Cluster, NextQuestion, always;
+    BeforeChange:    check Settings(all_restarts: Vec<Restart>),         Cluster, NextQuestion, always;
     /// While all brokers run: the clocks of their hosts agree.
-    BeforeChange:    check Clocks(all_brokers: Vec<NodeId>),           Cluster, NextQuestion, are_brokers_up;
+    BeforeChange:    check Clocks(all_brokers: Vec<NodeId>),             Cluster, NextQuestion, are_brokers_up;
     /// Offline, before a rollback reverts the directories: no broker has run in KRaft mode.
-    BeforeChange:    again Unstarted,                                  Cluster, NextAction,   reverts_directories;
+    BeforeChange:    again Unstarted,                                    Cluster, NextAction,   reverts_directories;
 
     /// The nodes that stop will restart with the settings that they run with.
-    BeforeStop:      again Settings(stopping_restarts),                Node,    NextAction,   is_real_run;
+    BeforeStop:      again Settings(stopping_restarts),                  Node,    NextAction,   is_real_run;
     /// With Apache Kafka's controllers, in dual write: ZooKeeper matches the metadata log.
-    BeforeStop:      check Parity,                                     Cluster, NextAction,   relies_on_parity;
+    BeforeStop:      check Parity,                                       Cluster, NextAction,   relies_on_parity;
     /// Before the last restart in migration mode: the controllers are ready to take over.
-    BeforeStop:      check Takeover,                                   Cluster, NextAction,   precedes_takeover;
+    BeforeStop:      check Takeover,                                     Cluster, NextAction,   precedes_takeover;
+    /// The handshakes on the brokers' listeners are recorded.
+    BeforeStop:      check RecordListeners(ready_to_stop: Vec<NodeId>),  Node,    NextStart,    always;
     /// The replicas of the brokers are recorded. No follower that takes over has lost its oldest records.
-    BeforeStop:      check RecordReplicas(ready_to_stop: Vec<NodeId>), Node,    NextStart,    always;
+    BeforeStop:      check RecordReplicas(ready_to_stop: Vec<NodeId>),   Node,    NextStart,    always;
 
     /// In a revert: the brokers' files still fit the data that it has written.
-    BeforeStart:     check RevertConfigs,                              Cluster, NextAction,   is_revert;
+    BeforeStart:     check RevertConfigs,                                Cluster, NextAction,   is_revert;
     /// Before the first start of the target release in dual write: it accepts the topic configs.
-    BeforeStart:     check TopicConfigs { with_batches: bool },        Cluster, NextAction,   is_first_upgrade;
+    BeforeStart:     check TopicConfigs { with_batches: bool },          Cluster, NextAction,   is_first_upgrade;
     /// In a resumed outage: the brokers' directories are still prepared.
-    BeforeStart:     check Prepared(final_brokers: Vec<NodeId>),       Node,    NextAction,   relies_on_preparation;
+    BeforeStart:     check Prepared(final_brokers: Vec<NodeId>),         Node,    NextAction,   relies_on_preparation;
     /// The clocks of the brokers' hosts still agree with the others.
-    BeforeStart:     again Clocks(launching_brokers),                  Node,    NextAction,   is_real_run;
+    BeforeStart:     again Clocks(launching_brokers),                    Node,    NextAction,   is_real_run;
 
     /// The brokers retain as much as before their stops.
-    Serving:         check Retention(serving_brokers: Vec<Launch>),    Node,    NextStart,    always;
+    Serving:         check Retention(serving_brokers: Vec<Launch>),      Node,    NextStart,    always;
     /// In a rolling restart: no election of the brokers would spread a loss.
-    Serving:         check LogStarts(starting_brokers: Vec<NodeId>),   Node,    NextStart,    is_batch_serving;
+    Serving:         check LogStarts(starting_brokers: Vec<NodeId>),     Node,    NextStart,    is_batch_serving;
     /// In a rolling restart: their settings, log directories and processes have only the planned changes.
-    Serving:         check Started(batch_launches: Vec<Launch>),       Node,    NextStart,    is_batch_serving;
+    Serving:         check Started(batch_launches: Vec<Launch>),         Node,    NextStart,    is_batch_serving;
 
     /// The same, for controllers and in an outage.
-    InSync:          again Started(ready_launches),                    Node,    NextStart,    always;
+    InSync:          again Started(ready_launches),                      Node,    NextStart,    always;
+    /// Each listener of the brokers responds as before the stop, with a certificate that the same clients accept.
+    InSync:          check Listeners(ready_brokers: Vec<NodeId>),        Node,    NextStart,    always;
     /// The brokers have the records that they had before their stops, and serve them like their peers. The run then restores lost log start offsets and leaderships.
-    InSync:          check Replicas(ready_brokers: Vec<NodeId>),       Node,    NextStart,    has_awaited_replicas;
+    InSync:          check Replicas(ready_brokers: Vec<NodeId>),         Node,    NextStart,    has_awaited_replicas;
 
     /// In a migration, after the first restart of a rolling restart: the clients that the broker has taken over are still active.
-    BetweenRestarts: check Activity(exposed_clients: Extent),          Cluster, NextRoll,     is_checkpoint;
+    BetweenRestarts: check Activity(exposed_clients: Extent),            Cluster, NextRoll,     is_checkpoint;
     /// After the other restarts, and after the interval: no client has stopped.
-    BetweenRestarts: again Activity(awaited_clients),                  Cluster, NextRestart,  is_checkpoint;
+    BetweenRestarts: again Activity(awaited_clients),                    Cluster, NextRestart,  is_checkpoint;
 
     /// After an outage, once all replicas are in sync: the brokers have the records that they had before it.
-    AfterWait:       again Replicas(all_brokers),                      Node,    NextStart,    ends_outage;
+    AfterWait:       again Replicas(all_brokers),                        Node,    NextStart,    ends_outage;
 
     /// All nodes will restart with the settings that they run with.
-    BeforeQuestion:  again Settings(all_restarts),                     Cluster, NextQuestion, always;
+    BeforeQuestion:  again Settings(all_restarts),                       Cluster, NextQuestion, always;
     /// The same, for the nodes that were compared before the last action or wait.
-    BeforeQuestion:  again Settings(all_restarts),                     Node,    NextAction,   is_real_run;
+    BeforeQuestion:  again Settings(all_restarts),                       Node,    NextAction,   is_real_run;
     /// In a migration: the nodes that will not restart run with the plan's files, and have those files on their hosts.
-    BeforeQuestion:  check Files(settled_launches: Vec<Launch>),       Cluster, NextQuestion, is_migration;
+    BeforeQuestion:  check Files(settled_launches: Vec<Launch>),         Cluster, NextQuestion, is_migration;
 }
 
 /// A row of the schedule.
