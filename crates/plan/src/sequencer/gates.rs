@@ -12,6 +12,11 @@ use super::situation::Situation;
 use super::{ControllerState, MigrationState, Scope};
 use crate::{Program, Stage};
 
+/// A follower stops fetching for good if it cannot append, for example after a torn batch that its index still lists.
+const FAILED_REPLICA_ADVICE: &str = "If the broker has logged that such a partition is \"marked as failed\", its replica is \
+    damaged. Stop the broker, move the partition's directory out of its log directory, and run the command again: the \
+    broker copies the partition from its leader";
+
 /// A value, or the reason to wait for it.
 pub(super) type Gate<T = ()> = Result<T, Wait>;
 
@@ -23,6 +28,8 @@ pub(super) struct Wait {
     pub(super) scope: Scope,
     /// The nodes whose processes have to be looked up.
     pub(super) lookups: Vec<NodeId>,
+    /// What to do if the gate does not open in time.
+    pub(super) advice: Option<&'static str>,
 }
 
 impl Wait {
@@ -31,6 +38,7 @@ impl Wait {
             reason,
             scope: Scope::Nodes,
             lookups: Vec::new(),
+            advice: None,
         }
     }
 
@@ -203,12 +211,12 @@ impl<'a> Situation<'a> {
                 names.push(&partition.name);
             }
         }
-        let state = format!(
-            "not in the ISR of {}{}",
-            partition_list(&names),
-            self.lag_causes(names)?
-        );
-        none_are("broker", lagging, &state).map_err(Wait::for_partitions)
+        let causes = self.lag_causes(names.iter().copied())?;
+        let state = format!("not in the ISR of {}{causes}", partition_list(&names));
+        none_are("broker", lagging, &state).map_err(|wait| Wait {
+            advice: causes.is_empty().then_some(FAILED_REPLICA_ADVICE),
+            ..wait.for_partitions()
+        })
     }
 
     /// Returns the reassignments and throttles that delay these partitions, as the end of a sentence.

@@ -64,14 +64,14 @@ impl Sequencer {
         }
         let waited = elapsed(self.progress_at, self.now);
         let mut reason = wait.reason + &self.absent_processes();
-        if let Some(outage) = self
-            .watch
-            .zookeeper_outage
-            .filter(|outage| !reason.contains(outage))
-        {
+        let outage = self.watch.zookeeper_outage;
+        if let Some(outage) = outage.filter(|outage| !reason.contains(outage)) {
             reason = format!("{outage}; {reason}");
         }
         if self.has_timed_out() {
+            if let Some(advice) = wait.advice.filter(|_| outage.is_none()) {
+                reason = format!("{reason}\n{advice}");
+            }
             return self.fail(Failure::Timeout {
                 waited_ms: self.now.0.saturating_sub(self.progress_at.0),
                 reason,
