@@ -300,20 +300,7 @@ impl<'a> Summary<'a> {
 
     /// Adds the nodes that are down, and the commands that continue and reverse an unfinished run.
     fn with_commands(&self, diagnostic: Diagnostic, first: &str, can_roll_back: bool) -> Diagnostic {
-        let Position { down, unchecked, .. } = &self.position;
-        let describe = |id| {
-            let state = if unchecked.contains(id) {
-                " (started; its checks have not passed)"
-            } else {
-                ""
-            };
-            Some(format!(
-                "node {id} on {}{state}",
-                self.plan.manifest.node(*id)?.host
-            ))
-        };
-        let down = down.iter().filter_map(describe).join(", ");
-        let diagnostic = diagnostic.lines("not ready", Some(down).filter(|down| !down.is_empty()));
+        let diagnostic = diagnostic.lines("not ready", unready_nodes(self.plan, &self.position));
         let diagnostic = diagnostic.line("continue", format!("{first}{}", self.command()));
         let alternative = "if a node cannot run on its new definition, correct the service or the StatefulSet, or add \
             `--accept hand-over-unavailable` to start all nodes as before";
@@ -416,19 +403,24 @@ pub(super) fn abandoned_nodes(
     options: &ApplyOptions,
     position: &Position,
 ) -> Option<String> {
+    let (nodes, command) = (unready_nodes(plan, position)?, command(plan, goal, options));
+    Some(format!("not ready: {nodes}\nfix the problem, then run {command}"))
+}
+
+/// Lists the nodes whose restarts are incomplete; `None` if there is none.
+fn unready_nodes(plan: &Plan, position: &Position) -> Option<String> {
     let describe = |node: &Node| {
-        let state = if position.unchecked.contains(&node.id) {
-            "may be down: its start was not checked"
+        let state = if position.stopped.contains(&node.id) {
+            "DOWN until the run continues"
+        } else if position.unchecked.contains(&node.id) {
+            "started; its checks have not passed"
         } else {
-            "is DOWN"
+            "may be down"
         };
-        format!("node {} on {} {state}", node.id, node.host)
+        format!("node {} on {} ({state})", node.id, node.host)
     };
-    let down = position.down.iter().filter_map(|id| plan.manifest.node(*id));
-    let down = down.map(describe).join("\n");
-    let command = command(plan, goal, options);
-    (!down.is_empty())
-        .then(|| format!("{down}\nfix the problem, then run {command}, which starts the stopped nodes"))
+    let nodes = position.down.iter().filter_map(|id| plan.manifest.node(*id));
+    Some(nodes.map(describe).join(", ")).filter(|nodes| !nodes.is_empty())
 }
 
 /// Escapes a problem, and indents all but its first line further than a diagnostic's labels. Those lines can be the

@@ -124,6 +124,7 @@ mod tests {
                 handed_over: Vec::new(),
                 running: [].into(),
                 unchecked: Vec::new(),
+                stopped: Vec::new(),
                 down: Vec::new(),
                 revert: None,
             };

@@ -7,6 +7,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::gates::select;
 use super::header::Header;
 use super::history::{History, Process};
 use super::step::Step;
@@ -192,6 +193,8 @@ pub struct Position {
     pub down: Vec<NodeId>,
     /// Those of `down` whose start has not failed. They may be serving clients.
     pub unchecked: Vec<NodeId>,
+    /// Those of `down` whose stop has succeeded.
+    pub stopped: Vec<NodeId>,
     /// The revert; `None` unless the goal is a revert or its undo.
     pub revert: Option<RevertState>,
 }
@@ -244,6 +247,7 @@ impl History {
             has_confirmed_hand_over: self.migration.has_confirmed_hand_over(),
             handed_over: self.handed_over.iter().copied().collect(),
             unchecked: down.iter().copied().filter(is_unchecked).collect(),
+            stopped: select(&down, |id| self.process(id) == Process::Stopped),
             down,
             revert: self.revert.as_ref().map(|revert| revert.state),
             running: self.launches.clone(),
