@@ -41,6 +41,9 @@ fn busy_cluster_migrates_online_in_one_run() {
         ("activity-checked", 1),
         ("metrics-not-scraped", 1),
         ("behaviour-changed", 0),
+        ("listener-not-checked", 0),
+        ("clock-not-checked", 0),
+        ("recovery-forced", 0),
     ] {
         assert_eq!(output.matches(&format!("[{code}]")).count(), count, "{code}");
     }

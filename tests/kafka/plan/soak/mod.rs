@@ -9,6 +9,7 @@ mod first_checks;
 mod gates;
 mod hosts;
 mod interference;
+mod mishaps;
 #[path = "../../../cli/mistakes/catalogue.rs"]
 mod mistakes;
 mod offline;
@@ -27,4 +28,14 @@ mod transactions;
 #[track_caller]
 fn assert_contains(text: &str, expected: &str) {
     assert!(text.contains(expected), "expected {expected:?} in:\n{text}");
+}
+
+/// Asserts that one paragraph of `output` has both `code` and `subject`.
+#[track_caller]
+fn assert_finding(output: &str, code: &str, subject: &str) {
+    let mut findings = output.split("\n\n");
+    assert!(
+        findings.any(|finding| finding.contains(code) && finding.contains(subject)),
+        "{code} {subject}"
+    );
 }

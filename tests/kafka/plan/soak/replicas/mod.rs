@@ -1,11 +1,15 @@
 //! Replicas that change between a broker's stop and its start.
 
+mod peers;
+mod retention;
+
 use std::fs;
 
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools};
 
+use super::assert_finding;
 use crate::plan::migration::{APPLY, Migration};
 
 const ROLLBACK: &str = "rollback plan --apply --hook ./hook --timeout 4m";
@@ -17,6 +21,9 @@ fn start(name: &str, brokers: usize, trimmed: &str, topics: &[(&str, &str)]) -> 
     let additional = Properties::new()
         .with("log.segment.bytes", 1 << 20)
         .with("replica.high.watermark.checkpoint.interval.ms", 200)
+        .with("log.initial.task.delay.ms", 1000)
+        .with("log.retention.check.interval.ms", 1000)
+        .with("transaction.max.timeout.ms", 3_600_000)
         .with("auto.leader.rebalance.enable", false);
     let options = HookedOptions {
         min_isr: 1,
@@ -87,13 +94,12 @@ fn contents(migration: &Migration) -> Vec<String> {
     Tools::new(WITNESS).unwrap().run(&[call]).unwrap()
 }
 
-#[track_caller]
-fn assert_finding(output: &str, code: &str, subject: &str) {
-    let mut findings = output.split("\n\n");
-    assert!(
-        findings.any(|it| it.contains(code) && it.contains(subject)),
-        "{code} {subject}"
-    );
+/// Runs commands of `Witness.java` as a super user, and waits until all replicas are in sync.
+fn witness(migration: &Migration, commands: &[&str]) {
+    let clients = &migration.cluster.clients;
+    let calls = commands.iter().map(|command| clients.witness("admin", command));
+    let calls = Vec::from_iter(calls.chain([clients.await_isr()]));
+    Tools::new(WITNESS).unwrap().run(&calls).unwrap();
 }
 
 #[track_caller]
