@@ -99,10 +99,9 @@ impl View {
         }
     }
 
-    /// Returns true if the replica's time index leads past a batch that it has.
-    fn skips_time(&self) -> bool {
-        let searched = self.batch().zip(self.found_by_time);
-        searched.is_some_and(|(batch, found)| !(Offset(0)..=batch.last).contains(&found))
+    /// Returns true if the search for the batch's timestamp has ended at the batch or before it; `None` without a search.
+    fn finds_time(&self) -> Option<bool> {
+        Some((Offset(0)..=self.batch()?.last).contains(&self.found_by_time?))
     }
 }
 
@@ -136,6 +135,7 @@ pub(super) fn compare(
         ));
     }
     let problem = missing_transaction(probe, own, other)
+        .or_else(|| missing_time(probe, own, other))
         // Consumers have read the leader's batch.
         .or_else(|| other_batch(probe, own, other).filter(|_| !is_leader))?;
     Some(on_replica(
@@ -153,9 +153,6 @@ fn defect(probe: &Probe<'_>, view: &Fetched<&View>) -> Option<String> {
         }
         Ok(view) if matches!(view.content, Content::Incomplete | Content::Corrupt) => Some(format!(
             "the batch at offset {offset} is corrupt, so consumers stop there"
-        )),
-        Ok(view) if view.skips_time() => Some(format!(
-            "the time index does not find the batch at offset {offset}, so retention can delete it early"
         )),
         _ => None,
     }
@@ -186,12 +183,25 @@ fn other_batch(probe: &Probe<'_>, own: &View, other: &View) -> Option<String> {
     (differs && !probe.may_compact).then(|| format!("the batch at offset {} differs from that", probe.offset))
 }
 
+/// Describes an invalid time index. Kafka searches only the first segment that claims the timestamp, so an intact log can
+/// also miss it, for example after DeleteRecords.
+fn missing_time(probe: &Probe<'_>, own: &View, other: &View) -> Option<String> {
+    (!own.finds_time()? && other.finds_time()?).then(|| {
+        format!(
+            "retention can delete the batch at offset {} early, because the time index does not find it as it does",
+            probe.offset
+        )
+    })
+}
+
 /// Describes a transaction whose records the replica serves as committed. It cannot know one that began before its log.
 fn missing_transaction(probe: &Probe<'_>, own: &View, other: &View) -> Option<String> {
     let start = other.last_stable;
     // With a higher high watermark, the replica may have seen the marker first.
     let is_open = start < other.high_watermark && own.high_watermark <= other.high_watermark;
-    if is_open && (own.log_start..own.last_stable).contains(&start) {
+    // Once retention has deleted the start of a transaction, the leader reports its log start offset. No new copy knows it.
+    let is_known = start > other.log_start || start == Offset(0);
+    if is_open && is_known && (own.log_start..own.last_stable).contains(&start) {
         return Some(format!(
             "the transaction at offset {start} counts as committed, but is open"
         ));

@@ -95,8 +95,10 @@ pub(super) fn probes<'a>(live: &'a LiveCluster, subjects: &Subjects<'_>) -> Vec<
             );
             positions.retain(|(_, offset)| readable.contains(offset) && seen.insert(*offset));
             all.extend(positions.into_iter().map(|(position, offset)| {
-                let searches_time =
-                    is_local && matches!(position, Position::Suspect | Position::Last | Position::Newest);
+                // A segment that the cleaner has emptied ends a search: `findings/empty-segment-ends-time-search.sh`.
+                let searches_time = is_local
+                    && !may_compact
+                    && matches!(position, Position::Suspect | Position::Last | Position::Newest);
                 let probe = Probe {
                     key,
                     broker,

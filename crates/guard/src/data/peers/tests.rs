@@ -78,16 +78,23 @@ fn only_compaction_explains_a_missing_or_different_batch() {
 }
 
 #[test]
-fn corrupt_batch_and_invalid_time_index_count_in_every_topic() {
+fn corrupt_batch_counts_in_every_topic() {
     let damaged = [
         view(|view| view.content = Content::Corrupt),
-        view(|view| view.found_by_time = Some(Offset(50))),
-        view(|view| view.found_by_time = Some(Offset(-1))),
         Err(FetchError::Code(ErrorCode::CorruptMessage)),
     ];
     for own in damaged {
         assert_eq!(rules(own.clone(), intact()), [Some(Rule::ReplicaDiffers); 2]);
         assert_eq!(rules(own.clone(), own), [Some(Rule::NoIntactPeer); 2]);
+    }
+}
+
+#[test]
+fn time_index_is_invalid_only_if_the_peer_finds_the_batch() {
+    for found in [50, -1] {
+        let own = view(|view| view.found_by_time = Some(Offset(found)));
+        assert_eq!(rules(own.clone(), intact())[0], Some(Rule::ReplicaDiffers));
+        assert_eq!(rules(own.clone(), own), [None; 2]);
     }
 }
 
@@ -98,7 +105,12 @@ fn forgotten_transaction_differs_unless_it_began_before_the_log() {
 
     assert_eq!(rules(intact(), open(60)), [Some(Rule::ReplicaDiffers); 2]);
     assert_eq!(rules(intact(), aborted(30)), [Some(Rule::ReplicaDiffers), None]);
-    for (own, leader) in [(open(60), open(60)), (open(60), intact()), (intact(), open(5))] {
+    for (own, leader) in [
+        (open(60), open(60)),
+        (open(60), intact()),
+        (intact(), open(5)),
+        (intact(), open(10)),
+    ] {
         assert_eq!(rules(own, leader), [None; 2]);
     }
     // The lists of two replicas can end at different offsets.
