@@ -24,7 +24,11 @@ impl Driver<'_> {
         let result = match check {
             Check::Settings(restarts) => self.check_settings(&restarts),
             Check::Retention(launches) => self.guard(|context| settings::check_retention(context, &launches)),
-            Check::Started(launches) => self.guard(|context| settings::check_started(context, &launches)),
+            Check::Started(launches) => self.guard(|context| {
+                let verdict = settings::check_started(context, &launches)?;
+                let nodes = launches.iter().map(|launch| launch.node).collect_vec();
+                data::with_damage(context, verdict, &nodes)
+            }),
             Check::Files(_) if !self.site.capabilities().keeps_files => Ok(Next::Continue),
             Check::Files(launches) => {
                 self.guard(|context| Ok(settings::check_final_files(context, &launches)?.1))
@@ -32,11 +36,15 @@ impl Driver<'_> {
             Check::Transactions(point) => self.guard(|context| Ok(transactions::check(context, point))),
             Check::Clocks(brokers) => self.guard(|context| clocks::check(context, &brokers)),
             Check::RecordListeners(brokers) => self.guard(|context| listeners::record(context, &brokers)),
-            Check::Listeners(brokers) => self.guard(|context| listeners::check(context, &brokers)),
+            Check::Listeners(brokers) => self.guard(|context| {
+                let verdict = listeners::check(context, &brokers)?;
+                data::with_damage(context, verdict, &brokers)
+            }),
             Check::Activity(extent) => self.guard(|context| activity::check(context, extent)),
             Check::RecordActivity => passed(self.with_context(|context| activity::record(context, watch))),
             Check::RecordReplicas(brokers) => self.guard(|context| data::record_replicas(context, &brokers)),
             Check::LogStarts(brokers) => self.guard(|context| data::check_log_starts(context, &brokers)),
+            Check::Damage(brokers) => self.guard(|context| data::check_damage(context, &brokers)),
             Check::Replicas(brokers) => self.guard(|context| data::check_replicas(context, &brokers)),
 
             // The other checks repeat a part of a step.

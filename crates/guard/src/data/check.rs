@@ -81,27 +81,17 @@ pub fn check_log_starts(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow
 pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
     let (plan, store, expected) = (context.plan, context.store(), context.expected);
     let records = &read_records(store, brokers)?;
-    let (mut listing, mut changes) = (Listing::default(), ReplicaChanges::default());
-    if !records.is_empty() {
-        listing = read_segments(context, brokers)?;
-    }
+    let (listing, changes) = examine(context, brokers, records)?;
     let restart = Restart {
         brokers,
         listing: &listing,
         records,
     };
-    if !records.is_empty() {
-        match checker(plan)?.examine_replicas(&restart, &store.suspects().read()?.unwrap_or_default()) {
-            Ok(found) => changes = found,
-            Err(error) => changes
-                .findings
-                .push(gap("the replicas were not checked", &error)),
-        }
-    }
-    keep_suspects(context, &changes.differences);
+    let exposed = changes.differences.exposed.values().flatten();
     let has_loss = changes
         .findings
         .iter()
+        .chain(exposed)
         .any(|finding| finding.code == Code::SegmentLost);
     let is_copy_expected =
         expected.position.is_in_hand_over() && brokers.iter().any(|&id| context.site.has_copied_data(id));
@@ -124,6 +114,62 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         }
         Ok(())
     })
+}
+
+/// Stops those `brokers` that Kafka would elect with a damaged replica, and otherwise reports nothing. It protects the
+/// consumers while [`check_replicas`] is not yet due.
+///
+/// # Errors
+///
+/// Fails if a record is invalid.
+pub fn check_damage(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
+    let records = &read_records(context.store(), brokers)?;
+    let recorded = records.keys().copied().collect_vec();
+    let (_, changes) = examine(context, &recorded, records)?;
+    Ok(judge::damage(context.expected, changes))
+}
+
+/// Adds [`check_damage`] if `verdict` ends the run, and would leave started `brokers` unchecked.
+///
+/// # Errors
+///
+/// Same as [`check_damage`].
+pub fn with_damage(
+    context: &mut Context<'_>,
+    verdict: Verdict,
+    brokers: &[NodeId],
+) -> anyhow::Result<Verdict> {
+    context.complete(verdict, |context, verdict| {
+        if matches!(verdict.next, Next::Fail(_)) {
+            verdict.add(check_damage(context, brokers)?);
+        }
+        Ok(())
+    })
+}
+
+/// Lists the segments of started `brokers`, and compares their replicas with their `records` and their peers.
+fn examine(
+    context: &mut Context<'_>,
+    brokers: &[NodeId],
+    records: &BTreeMap<NodeId, BrokerRecord>,
+) -> anyhow::Result<(Listing, ReplicaChanges)> {
+    if records.is_empty() {
+        return Ok(Default::default());
+    }
+    let listing = read_segments(context, brokers)?;
+    let restart = Restart {
+        brokers,
+        listing: &listing,
+        records,
+    };
+    let suspects = context.store().suspects().read()?.unwrap_or_default();
+    let changes = checker(context.plan)?.examine_replicas(&restart, &suspects);
+    let changes = changes.unwrap_or_else(|error| ReplicaChanges {
+        findings: vec![gap("the replicas were not checked", &error)],
+        ..ReplicaChanges::default()
+    });
+    keep_suspects(context, &changes.differences);
+    Ok((listing, changes))
 }
 
 /// Compares the replicas of the `running` cluster with each other, before its first stop.

@@ -36,6 +36,15 @@ pub(super) fn peers(expected: Expected<'_>, differences: Differences) -> Verdict
         .and(expected.verdict(Origin::Step, differences.findings))
 }
 
+/// Stops the brokers with a loss that would spread, or with damage that consumers would see.
+pub(crate) fn damage(expected: Expected<'_>, changes: ReplicaChanges) -> Verdict {
+    spreading(expected, changes.spreading).and(halt_blocked(
+        expected,
+        changes.differences.exposed,
+        Harm::DamagedReplica,
+    ))
+}
+
 fn halt_blocked(expected: Expected<'_>, losses: BTreeMap<NodeId, Vec<Finding>>, harm: Harm) -> Verdict {
     let (mut verdict, mut harmful) = (Verdict::default(), Vec::new());
     for (broker, findings) in losses {

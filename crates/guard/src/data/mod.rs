@@ -48,7 +48,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 pub use baseline::{Baseline, PartitionBaseline};
-pub use check::{check_log_starts, check_replicas, record_replicas};
+pub use check::{check_damage, check_log_starts, check_replicas, record_replicas, with_damage};
 use compare::Comparison;
 use itertools::Itertools;
 pub use judge::findings;

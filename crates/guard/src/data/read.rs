@@ -119,7 +119,7 @@ impl DataChecker {
         suspects: &Suspects,
     ) -> anyhow::Result<ReplicaChanges> {
         let (outcome, mut live) = self.compare_records(restart)?;
-        for (key, _) in outcome.found.iter().filter(|(_, found)| found.is_problem()) {
+        for key in outcome.damaged() {
             live.partitions.remove(key);
         }
         let mut changes = outcome.into_changes();
@@ -200,9 +200,7 @@ impl DataChecker {
                 });
                 Ok((attempt(&mut fetcher, &mut live), live))
             });
-            let is_clean = result
-                .as_ref()
-                .is_ok_and(|(outcome, _)| outcome.found.is_empty() && outcome.spreading.is_empty());
+            let is_clean = result.as_ref().is_ok_and(|(outcome, _)| outcome.is_clean());
             let is_loading = result.as_ref().map_or(had_replicas, |(outcome, _)| {
                 outcome
                     .found

@@ -121,6 +121,7 @@ impl Driver {
             Effect::Check(
                 Check::Retention(_)
                 | Check::LogStarts(_)
+                | Check::Damage(_)
                 | Check::Started(_)
                 | Check::Clocks(_)
                 | Check::RecordListeners(_)

@@ -65,6 +65,8 @@ pub(super) struct Done {
     pub(super) intact: BTreeSet<NodeId>,
     /// For each starting broker, the time since which it has counted as live; `None` once it was seen not to be.
     pub(super) live_since: BTreeMap<NodeId, Option<Timestamp>>,
+    /// For each starting broker that is live, the time at which it was first seen to be.
+    pub(super) registered_at: BTreeMap<NodeId, Timestamp>,
     pub(super) stalls: Stalls,
     pub(super) has_ordered: bool,
     /// True once [`Task::Prepare`] has succeeded.

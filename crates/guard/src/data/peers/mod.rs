@@ -141,8 +141,7 @@ impl Differences {
                     observation.rule = Rule::NoIntactPeer;
                 }
                 if observation.rule != Rule::NoIntactPeer && partition.may_lead(broker) {
-                    let exposed = differences.exposed.entry(broker).or_default();
-                    exposed.push(observation.finding(name(key), false));
+                    differences.expose(broker, key, &observation);
                     continue;
                 }
             }
@@ -150,6 +149,14 @@ impl Differences {
         }
         differences.findings = restart_findings(others);
         differences
+    }
+
+    /// Adds damage to [`Differences::exposed`].
+    pub(super) fn expose(&mut self, broker: NodeId, key: &TopicPartition, damage: &Observation) {
+        self.exposed
+            .entry(broker)
+            .or_default()
+            .push(damage.finding(name(key), false));
     }
 
     /// Returns true if the replica of `key` on `broker` differs.

@@ -3,6 +3,7 @@
 pub(super) mod record;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_log_dir::listing::ReplicaListing;
@@ -48,6 +49,8 @@ pub(crate) struct Outcome {
     pub(super) found: Vec<(TopicPartition, Observation)>,
     pub(super) records: BTreeMap<NodeId, BrokerRecord>,
     pub(super) spreading: BTreeMap<NodeId, Vec<Finding>>,
+    /// The lost files of replicas that Kafka elects although a peer is intact.
+    exposed: Vec<(TopicPartition, NodeId, Observation)>,
     restoration: Restoration,
 }
 
@@ -142,6 +145,14 @@ impl Restart<'_> {
             match loss {
                 Ok(Some(loss)) if spreading.is_some() && loss.rule != Rule::RecordsLost => {}
                 Err(error) => outcome.add_gap(&replica, "checked", &error),
+                Ok(Some(loss)) if loss.rule == Rule::SegmentLost && self.can_be_copied(&replica) => {
+                    let loss = loss.with_rule(Rule::PeerHasRecords);
+                    if get(&live.partitions, key).is_ok_and(|partition| partition.may_lead(broker)) {
+                        outcome.exposed.push((key.clone(), broker, loss));
+                    } else {
+                        outcome.found.push((key.clone(), loss));
+                    }
+                }
                 Ok(Some(loss)) => outcome.found.push((key.clone(), loss)),
                 Ok(None) if replica.is_copied(before) => {
                     let problem =
@@ -157,6 +168,16 @@ impl Restart<'_> {
             }
         }
         outcome
+    }
+
+    /// Returns true if a replica is online, and another one is in sync and has not restarted with it.
+    fn can_be_copied(&self, replica: &Replica<'_>) -> bool {
+        let Replica {
+            broker, key, live, ..
+        } = *replica;
+        let is_intact = |id: &NodeId| !self.brokers.contains(id) && live.brokers.contains(id);
+        live.replica(broker, key).is_ok()
+            && get(&live.partitions, key).is_ok_and(|partition| partition.isr.iter().any(is_intact))
     }
 
     fn replicas<'a>(&'a self, live: &'a LiveCluster, now: Timestamp) -> impl Iterator<Item = Replica<'a>> {
@@ -195,11 +216,14 @@ impl Restart<'_> {
 
 impl ReplicaChanges {
     /// Adds the result of the comparison with the peers. A replica that differs gets no leadership back.
-    pub(super) fn add(&mut self, differences: Differences) {
+    pub(super) fn add(&mut self, mut differences: Differences) {
         self.restoration.leaders.retain(|topic, leaders| {
             leaders.retain(|&(index, broker)| !differences.includes(broker, &(topic.clone(), index)));
             !leaders.is_empty()
         });
+        for (broker, mut losses) in mem::take(&mut self.differences.exposed) {
+            differences.exposed.entry(broker).or_default().append(&mut losses);
+        }
         self.differences = differences;
     }
 }
@@ -209,12 +233,29 @@ impl Outcome {
         (self.records, restart_findings(self.found))
     }
 
+    /// Returns true if nothing has to be reported.
+    pub(super) fn is_clean(&self) -> bool {
+        self.found.is_empty() && self.spreading.is_empty() && self.exposed.is_empty()
+    }
+
+    /// Returns the partitions with a loss.
+    pub(super) fn damaged(&self) -> impl Iterator<Item = &TopicPartition> {
+        let problems = self.found.iter().filter(|(_, found)| found.is_problem());
+        problems
+            .map(|(key, _)| key)
+            .chain(self.exposed.iter().map(|(key, ..)| key))
+    }
+
     pub(crate) fn into_changes(self) -> ReplicaChanges {
+        let mut differences = Differences::default();
+        for (key, broker, loss) in self.exposed {
+            differences.expose(broker, &key, &loss);
+        }
         ReplicaChanges {
             spreading: self.spreading,
             findings: restart_findings(self.found),
             restoration: self.restoration,
-            differences: Differences::default(),
+            differences,
         }
     }
 

@@ -30,7 +30,10 @@ const END: Offset = Offset(100);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Damage {
     OldestSegment,
+    /// Only in the partitions whose preferred leader is another broker.
     MiddleSegment,
+    /// Only in the partitions whose preferred leader is this broker.
+    PreferredMiddleSegment,
     /// The checkpoint with the log start offsets, so that deleted records return.
     Checkpoint,
 }
@@ -56,11 +59,11 @@ impl DataModel {
         match self.current.get(&broker) {
             Some(Damage::OldestSegment) => Offset(BASES[1]),
             Some(Damage::Checkpoint) => Offset(BASES[0]),
-            Some(Damage::MiddleSegment) | None => START,
+            Some(Damage::MiddleSegment | Damage::PreferredMiddleSegment) | None => START,
         }
     }
 
-    fn segments(&self, broker: NodeId) -> ReplicaListing {
+    fn segments(&self, broker: NodeId, is_preferred: bool) -> ReplicaListing {
         static LISTINGS: LazyLock<[ReplicaListing; 3]> = LazyLock::new(|| {
             [None, Some(BASES[0]), Some(BASES[1])].map(|lost| {
                 let bases = BASES.into_iter().filter(|&base| Some(base) != lost);
@@ -72,8 +75,9 @@ impl DataModel {
         let [complete, without_oldest, without_middle] = &*LISTINGS;
         match self.current.get(&broker) {
             Some(Damage::OldestSegment) => without_oldest.clone(),
-            Some(Damage::MiddleSegment) => without_middle.clone(),
-            Some(Damage::Checkpoint) | None => complete.clone(),
+            Some(Damage::MiddleSegment) if !is_preferred => without_middle.clone(),
+            Some(Damage::PreferredMiddleSegment) if is_preferred => without_middle.clone(),
+            _ => complete.clone(),
         }
     }
 }
@@ -102,6 +106,16 @@ impl Cluster {
         };
         let outcome = restart.compare(&self.live(brokers), Timestamp(self.now));
         judge::spreading(expected, outcome.into_changes().spreading)
+    }
+
+    pub(super) fn check_damage(&self, expected: Expected<'_>, brokers: &[NodeId]) -> Verdict {
+        let restart = Restart {
+            brokers,
+            listing: &self.listing(brokers),
+            records: &self.data.records,
+        };
+        let outcome = restart.compare(&self.live(brokers), Timestamp(self.now));
+        judge::damage(expected, outcome.into_changes())
     }
 
     pub(super) fn check_replicas(&self, expected: Expected<'_>, brokers: &[NodeId]) -> Verdict {
@@ -133,7 +147,10 @@ impl Cluster {
                 .partitions
                 .iter()
                 .filter(|partition| partition.replicas.contains(broker));
-            let replicas = hosted.map(|partition| (partition.name.clone(), self.data.segments(*broker)));
+            let replicas = hosted.map(|partition| {
+                let is_preferred = partition.replicas[0] == *broker;
+                (partition.name.clone(), self.data.segments(*broker, is_preferred))
+            });
             (*broker, replicas.collect())
         };
         Listing {
@@ -272,6 +289,25 @@ fn loss_that_cannot_spread_ends_only_a_migration() {
         );
         assert!(driver.cluster.is_listening(NodeId(2)));
     }
+}
+
+#[test]
+fn loss_that_an_election_would_expose_stops_the_broker() {
+    let mut driver = Driver::standard(Method::Online);
+    let damage = &mut driver.cluster.data.at_start;
+    damage.insert(NodeId(2), Damage::PreferredMiddleSegment);
+
+    driver.fail(Goal::Migrate);
+
+    assert!(
+        driver
+            .guards
+            .reported
+            .contains(&(Code::SegmentLost, Severity::Blocker))
+    );
+    assert!(!driver.cluster.is_listening(NodeId(2)));
+    driver.cluster.data.at_start.clear();
+    driver.assert_reaches(Goal::Migrate);
 }
 
 #[test]

@@ -97,6 +97,7 @@ impl Driver {
             Check::Activity(extent) => guards.activity.check(expected, *extent),
             Check::RecordReplicas(brokers) => cluster.record_replicas(expected, brokers),
             Check::LogStarts(brokers) => cluster.check_log_starts(expected, brokers),
+            Check::Damage(brokers) => cluster.check_damage(expected, brokers),
             Check::Replicas(brokers) => cluster.check_replicas(expected, brokers),
             Check::Edits
             | Check::Files(_)

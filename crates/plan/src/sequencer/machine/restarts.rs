@@ -58,7 +58,7 @@ impl Sequencer {
     pub(super) fn begin_check(&mut self, effect: Effect) {
         if matches!(
             effect,
-            Effect::Check(Check::Retention(_) | Check::LogStarts(_) | Check::Started(_))
+            Effect::Check(Check::Retention(_) | Check::LogStarts(_) | Check::Started(_) | Check::Damage(_))
         ) {
             // Its failure is urgent: a broker begins to delete messages 30 seconds after its start.
             return self.effects.push(effect);

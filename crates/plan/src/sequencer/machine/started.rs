@@ -8,7 +8,7 @@ use crate::sequencer::journal::Event;
 use crate::sequencer::{Action, Failure, Halt, Harm, Next, Observation};
 
 impl Sequencer {
-    /// Updates [`Done::live_since`](crate::sequencer::situation::Done::live_since).
+    /// Updates [`Done::live_since`](crate::sequencer::situation::Done::live_since) and `registered_at`.
     pub(super) fn note_sessions(&mut self, observation: &Observation) {
         for (health, launch) in observation
             .health
@@ -16,7 +16,12 @@ impl Sequencer {
             .cartesian_product(self.history.starting_brokers(&self.manifest))
         {
             let since = self.done.live_since.entry(launch.node).or_insert(Some(self.now));
-            since.take_if(|_| !health.brokers.contains_key(&launch.node));
+            if health.brokers.contains_key(&launch.node) {
+                self.done.registered_at.entry(launch.node).or_insert(self.now);
+            } else {
+                *since = None;
+                self.done.registered_at.remove(&launch.node);
+            }
         }
     }
 

@@ -1,5 +1,7 @@
 //! The conditions of the schedule, and the arguments of its checks, in the order of the table.
 
+use std::time::Duration;
+
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
@@ -12,6 +14,9 @@ use crate::sequencer::step::{Group, Setup, Step, combined_nodes_needed};
 use crate::sequencer::table::Condition;
 use crate::sequencer::{Action, Goal, Launch, Operation, Programs, Restart, Task, apache};
 use crate::{Method, Stage};
+
+/// The time after which a broker that is live counts as slow to catch up.
+const CATCH_UP_TIME: Duration = Duration::from_secs(10);
 
 /// Everything that the schedule depends on.
 pub(in crate::sequencer) struct Point<'a> {
@@ -242,6 +247,16 @@ impl Point<'_> {
     pub(super) fn is_batch_serving(&self) -> bool {
         matches!(self.step(), Some(Step::RestartBrokers(_)))
             && self.batch().iter().all(|launch| self.serves(launch))
+    }
+
+    /// One replica that never catches up must not keep the others from being checked.
+    pub(super) fn is_slow_to_catch_up(&self) -> bool {
+        let mut since = self
+            .starting_brokers()
+            .into_iter()
+            .map(|id| self.situation.done.registered_at.get(&id));
+        self.is_batch_serving()
+            && since.all(|since| since.is_some_and(|&since| self.situation.has_passed(CATCH_UP_TIME, since)))
     }
 
     pub(super) fn batch_launches(&self) -> Vec<Launch> {

@@ -88,8 +88,10 @@ schedule! {
     Serving:         check LogStarts(starting_brokers: Vec<NodeId>),     Node,    NextStart,    is_batch_serving;
     /// In a rolling restart: their settings, log directories and processes have only the planned changes.
     Serving:         check Started(batch_launches: Vec<Launch>),         Node,    NextStart,    is_batch_serving;
+    /// In a rolling restart, if the brokers are slow to catch up: Kafka would elect no damaged replica. It also runs if `Started` or `Listeners` fails.
+    Serving:         check Damage(starting_brokers: Vec<NodeId>),        Node,    NextStart,    is_slow_to_catch_up;
 
-    /// The same, for controllers and in an outage.
+    /// `Started`, for controllers and in an outage.
     InSync:          again Started(ready_launches),                      Node,    NextStart,    always;
     /// Each listener of the brokers responds as before the stop, with a certificate that the same clients accept.
     InSync:          check Listeners(ready_brokers: Vec<NodeId>),        Node,    NextStart,    always;

@@ -2,11 +2,15 @@
 
 use std::fs;
 
-use kraft_bridge_harness::Tools;
+use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::tools::WITNESS;
+use kraft_bridge_harness::{Tools, keystore};
 
 use super::{assert_finding, contents, damage, delete_segment, restart, start, witness};
 use crate::plan::migration::{APPLY, Migration};
+
+/// The index still lists that batch, so the follower cannot append it again.
+const TEAR_LAST_BATCH: &str = "truncate -s -100 $(ls torn-0/*.log | tail -n 1)";
 
 /// Follows the advice for the replicas of `topics` on broker 1, up to the next start.
 fn move_away(migration: &Migration, topics: &[&str]) {
@@ -98,7 +102,7 @@ fn torn_replica_that_cannot_catch_up_is_repaired_by_the_advice() {
     restart(&migration, 1, "kafka-old", "broker-1.properties");
     let before = contents(&migration);
     migration.plan("online", "");
-    damage(&migration, 1, "truncate -s -100 $(ls torn-0/*.log | tail -n 1)");
+    damage(&migration, 1, TEAR_LAST_BATCH);
 
     let output = migration.run("apply plan --hook ./hook --timeout 40s", 1);
     assert_finding(&output, "marked as failed", "torn-0");
@@ -107,6 +111,37 @@ fn torn_replica_that_cannot_catch_up_is_repaired_by_the_advice() {
 
     move_away(&migration, &["torn"]);
     migration.reach_confirmation("");
+    assert_eq!(contents_of_broker_1(&migration), before);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn lost_segment_of_a_preferred_leader_stops_the_broker_despite_other_faults() {
+    let topics = [("middle", "1,2"), ("torn", "1,2")];
+    let migration = start("plan-replicas-several-faults", 2, "1,2", &topics);
+    restart(&migration, 1, "kafka-old", "broker-1.properties");
+    let before = contents(&migration);
+    migration.plan("online", "");
+    let store = migration.cluster.dir.join("keystore.jks");
+    let trusted = fs::read(&store).unwrap();
+    fs::remove_file(&store).unwrap();
+    keystore::create_for_localhost(&store, STORE_PASSWORD, KEY_PASSWORD).unwrap();
+    damage(&migration, 1, &(delete_segment("middle", 2) + TEAR_LAST_BATCH));
+    let assert_stops = || {
+        let output = migration.run(APPLY, 1);
+        assert_finding(&output, "error[segment-lost]", "middle-0/1");
+        migration.assert_running(&[1], None);
+        output.contains("error[listener-changed]")
+    };
+
+    assert!(!assert_stops(), "the broker never catches up");
+    move_away(&migration, &["torn"]);
+    assert!(assert_stops(), "its listener fails");
+    fs::write(&store, trusted).unwrap();
+    assert!(!assert_stops());
+
+    move_away(&migration, &["middle"]);
+    assert!(!migration.run(&format!("{APPLY} --limit 1"), 1).contains("error["));
     assert_eq!(contents_of_broker_1(&migration), before);
 }
 
