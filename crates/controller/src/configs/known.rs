@@ -1,6 +1,6 @@
 //! The config keys that each release of Apache Kafka defines.
 
-use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage};
+use kraft_bridge_metadata::image::{BrokerRegistration, METADATA_VERSION, MetadataImage};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::rpc::ConfigType;
 
@@ -34,12 +34,22 @@ pub(crate) fn config_release(image: &MetadataImage) -> Release {
 /// Returns the highest metadata version that any broker supports. Brokers are upgraded before the version is
 /// raised.
 pub(super) fn newest_supported(image: &MetadataImage) -> MetadataVersion {
-    let features = image.brokers.values().flat_map(|broker| &broker.features);
-    let ranges = features.filter(|feature| feature.name == METADATA_VERSION);
-    let newest = ranges
-        .map(|feature| MetadataVersion(feature.max_supported_version))
-        .max();
+    let newest = image.brokers.values().filter_map(supported_version).max();
     newest.unwrap_or_else(|| image.metadata_version())
+}
+
+/// Returns true if there are brokers, and all of them run Kafka 4. In dual write, the metadata version is still older.
+pub(super) fn has_only_kafka_4(image: &MetadataImage) -> bool {
+    let oldest = image.brokers.values().map(supported_version).min();
+    oldest.flatten() >= Some(MetadataVersion::KAFKA_4)
+}
+
+fn supported_version(broker: &BrokerRegistration) -> Option<MetadataVersion> {
+    let range = broker
+        .features
+        .iter()
+        .find(|feature| feature.name == METADATA_VERSION)?;
+    Some(MetadataVersion(range.max_supported_version))
 }
 
 /// Returns whether the release defines this topic config.

@@ -28,4 +28,4 @@ pub(crate) use known::config_release;
 pub use known::{is_broker_config, is_public_config, is_topic_config};
 pub(crate) use legacy_alter::replace;
 pub use topic::is_accepted_by_brokers;
-pub(crate) use topic::{check_topic, topic_configs};
+pub(crate) use topic::{check_not_removed, check_topic, topic_configs};

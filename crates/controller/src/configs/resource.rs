@@ -156,6 +156,8 @@ fn check_changes(
                 topic::kind(key, release).is_some()
             });
             check_topic(draft, &configs)?;
+            let set = changes.iter().filter(|(_, value)| value.is_some());
+            topic::check_not_removed(draft, set.map(|(key, _)| key))?;
             remote_storage::check_disable(draft.image.configs.get(kind, name), &configs)?;
             check_topic_exists(draft.image, name)
         }

@@ -10,7 +10,7 @@ use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType};
 
 use super::effective::inherited;
-use super::known::newest_supported;
+use super::known::{has_only_kafka_4, newest_supported};
 use super::remote_storage;
 use super::value::{Kind, VALUE_TOO_LONG};
 use crate::decision::{ApiError, invalid_config};
@@ -141,6 +141,22 @@ pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>)
         }
     }
     check_combination(draft, configs)
+}
+
+/// Rejects the configs that Kafka 4 has removed, once no broker would apply them. `keys` are those that a request sets,
+/// so that a topic can keep one that it already has.
+pub(crate) fn check_not_removed<'a>(
+    draft: &Draft<'_>,
+    mut keys: impl Iterator<Item = &'a String>,
+) -> Result<(), ApiError> {
+    let is_removed =
+        |key: &&String| kind(key, draft.release()).is_some() && kind(key, Release::NEWEST).is_none();
+    match keys.find(is_removed).filter(|_| has_only_kafka_4(draft.image)) {
+        Some(key) => Err(invalid_config(format!(
+            "Unknown topic config name: {key}. All brokers run Kafka 4, which has removed it"
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Returns true if brokers at this metadata version can start with this topic config. They ignore unknown

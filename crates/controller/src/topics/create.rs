@@ -20,7 +20,7 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, Partit
 
 use super::names;
 use super::placement::ReplicaPlacer;
-use crate::configs::{MIN_INSYNC_REPLICAS, check_topic};
+use crate::configs::{MIN_INSYNC_REPLICAS, check_not_removed, check_topic};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::distinct::{DUPLICATE_TOPIC, distinct};
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
@@ -139,6 +139,7 @@ fn plan(draft: &Draft<'_>, placement: &mut ReplicaPlacer, topic: &CreatableTopic
     names::check(&draft.image.topics, &topic.name)?;
     let configs = configs(topic)?;
     check_topic(draft, &configs)?;
+    check_not_removed(draft, configs.keys())?;
     let partitions = if topic.assignments.is_empty() {
         place(draft, placement, topic)?
     } else {

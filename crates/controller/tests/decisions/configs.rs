@@ -249,14 +249,15 @@ fn invalid_changes_are_rejected() {
 #[test]
 fn configs_removed_by_an_upgrade_do_not_block_changes() {
     let mut fixture = ControllerFixture::new(LEVEL, &[1]);
-    fixture.create(configured(topic("t", &[&[1]]), "message.format.version", "2.8"));
-    fixture.configure(change(
-        TOPIC,
-        "t",
-        "message.downconversion.enable",
-        SET,
-        Some("false"),
-    ));
+    fixture.create(topic("t", &[&[1]]));
+    for (key, value) in [
+        ("message.format.version", "2.8"),
+        ("message.downconversion.enable", "false"),
+    ] {
+        let migrated = ConfigRecord::new(ConfigResource::Topic, "t", key, Some(value.to_owned()));
+        fixture.replica.replay(migrated.into()).unwrap();
+    }
+    let mut fixture = fixture.fail_over();
     assert_eq!(
         fixture.upgrade(&[("metadata.version", NEWEST, 1)], false),
         ErrorCode::None
@@ -336,6 +337,32 @@ fn config_is_rejected_if_an_upgraded_broker_would_not_start() {
     assert_eq!(fixture.configure(small()), ErrorCode::InvalidConfig);
     let created = configured(topic("u", &[&[1]]), "segment.bytes", "100000");
     assert_eq!(fixture.create(created), ErrorCode::InvalidConfig);
+}
+
+#[test]
+fn removed_config_is_rejected_once_all_brokers_run_kafka_4() {
+    const REMOVED: &str = "message.timestamp.difference.max.ms";
+    let set = |key| change(TOPIC, "t", key, SET, Some("60000"));
+    let created = |name| configured(topic(name, &[&[2]]), REMOVED, "60000");
+    let mut old = registration(1, 1);
+    old.features[0].max_version = LEVEL;
+    let mut mixed = ControllerFixture::new(LEVEL, &[2]);
+    mixed.join_as(old);
+    assert_eq!(mixed.create(created("t")), ErrorCode::None);
+    assert_eq!(mixed.configure(set(REMOVED)), ErrorCode::None);
+
+    let mut upgraded = ControllerFixture::new(LEVEL, &[2]);
+    upgraded.create(topic("t", &[&[2]]));
+    let record = ConfigRecord::new(ConfigResource::Topic, "t", REMOVED, Some("1".to_owned()));
+    upgraded.replica.replay(record.into()).unwrap();
+    let mut upgraded = upgraded.fail_over();
+    assert_eq!(upgraded.create(created("u")), ErrorCode::InvalidConfig);
+    assert_eq!(upgraded.configure(set(REMOVED)), ErrorCode::InvalidConfig);
+    assert_eq!(upgraded.configure(set("retention.ms")), ErrorCode::None);
+    assert_eq!(
+        upgraded.configure(change(TOPIC, "t", REMOVED, DELETE, None)),
+        ErrorCode::None
+    );
 }
 
 /// Like kafka-reassign-partitions: throttles the moved topics, then removes the throttles from all topics.
