@@ -62,6 +62,16 @@ pub struct Difference {
     pub rule: Option<String>,
 }
 
+impl Difference {
+    /// Returns true unless only a controller writes this entity or field to ZooKeeper.
+    pub fn can_be_from_tool(&self) -> bool {
+        match (self.kind, self.field.as_deref()) {
+            (Kind::Partitions, Some(field)) => field == "replicas",
+            (kind, _) => Kind::WRITTEN_BY_TOOLS.contains(&kind),
+        }
+    }
+}
+
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nothing = "nothing";

@@ -61,6 +61,17 @@ kinds! {
 }
 
 impl Kind {
+    /// The kinds that tools can write to ZooKeeper without a broker.
+    pub(crate) const WRITTEN_BY_TOOLS: [Kind; 7] = [
+        Kind::Topics,
+        Kind::Partitions,
+        Kind::TopicConfigs,
+        Kind::BrokerConfigs,
+        Kind::Quotas,
+        Kind::Scram,
+        Kind::Acls,
+    ];
+
     /// Returns the kind whose traversal also covers this kind.
     pub(crate) fn walked_with(self) -> Kind {
         match self {

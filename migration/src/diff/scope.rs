@@ -50,6 +50,7 @@ impl Scope {
                 scopes.insert(Scope::Topic(third.to_owned()));
                 return;
             }
+            ("admin", "reassign_partitions") => &[Kind::Partitions],
             ("brokers", "ids") => &[Kind::Brokers],
             ("config", "brokers") => &[Kind::BrokerConfigs],
             ("config", "users") => &[Kind::Quotas, Kind::Scram],

@@ -29,6 +29,8 @@ pub struct LegacyCluster {
     pub controller_epoch: Option<i32>,
     /// `/migration`, written by a KRaft controller during an online migration.
     pub migration: Option<MigrationZnode>,
+    /// [`DIRECT_WRITES`](super::DIRECT_WRITES), written by a kraft-bridge controller. It remains after a rollback.
+    pub direct_writes: Option<super::DirectWrites>,
     /// `/brokers/ids`: the registered brokers.
     pub brokers: BTreeMap<NodeId, Broker>,
     /// Paths of the znodes that brokers create as ephemeral (`/controller`, `/brokers/ids/*`) but that are

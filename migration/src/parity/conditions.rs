@@ -12,7 +12,7 @@ use super::compare::{KraftInput, ZookeeperInput};
 use super::tally::UnreadableData;
 use super::{ConfirmedDifferences, Notice};
 use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow, kraft_host_matching};
-use crate::legacy::LegacyCluster;
+use crate::legacy::{DirectWrites, LegacyCluster};
 use crate::translate::ids;
 use crate::translate::project::Projection;
 
@@ -72,6 +72,7 @@ pub(super) fn notices(
     let findings = findings
         .filter(|finding| finding.severity < Severity::Blocker)
         .cloned()
+        .chain(direct_writes(observed.cluster))
         .chain(kraft_not_authoritative(wanted, relation))
         .chain(rolled_back(wanted, relation))
         .chain(lag(observed, wanted, relation))
@@ -106,6 +107,17 @@ fn unfinished_log(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) -> imp
         Code::MigrationNotStarted.at(wanted.target, problem)
     });
     open.into_iter().chain(not_started)
+}
+
+/// Reports the changes that were reverted, unless their migration was rolled back or its successor has not taken over.
+fn direct_writes(cluster: &LegacyCluster) -> impl Iterator<Item = Finding> {
+    let record = cluster
+        .direct_writes
+        .iter()
+        .filter(|_| cluster.has_kraft_controller());
+    record
+        .flat_map(DirectWrites::findings)
+        .map(|finding| finding.with_severity(Severity::Warning))
 }
 
 fn kraft_not_authoritative(wanted: &KraftInput<'_>, relation: Relation) -> Option<Finding> {

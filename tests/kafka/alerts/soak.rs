@@ -44,6 +44,7 @@ const CASES: &[(Series, Option<&str>)] = &[
     (&[("K_zkwritebehindlag{}", "0+120x60")], Some("KraftBridgeDualWriteLagging")),
     (&[("kraft_bridge_shadow_copy_current{}", "0x60")], Some("KraftBridgeShadowCopyPaused")),
     (&[("kraft_bridge_parity_established{}", "0x60")], Some("KraftBridgeParityNotEstablished")),
+    (&[("kraft_bridge_direct_writes_unresolved{}", "1x60")], Some("KraftBridgeDirectWrite")),
     (&[("kraft_bridge_rollback_blockers{code=\"zookeeper-unreachable\",}", "1x60")], Some("KraftBridgeRollbackBlocked")),
     // A restart of five minutes.
     (&[("kraft_bridge_under_replicated_partitions{}", "0x25 9x35")], None),

@@ -113,6 +113,17 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
     ForeignZnodes = "foreign-znodes", Info,
         summary: "znodes do not belong to Kafka",
         impact: "not migrated";
+    DirectWrite = "direct-write", Blocker(ByCode),
+        summary: "a tool has changed ZooKeeper during dual write, and KRaft does not have the change",
+        impact: "the change is lost, although the tool has reported success",
+        fix: "switch the tool to `--bootstrap-server`. Repeat the change through the Admin API if it is intended, and \
+            otherwise accept this blocker",
+        note: "kraft-bridge controllers revert such a change within seconds. It then blocks only `finalize`, until that \
+            entity changes in KRaft. In the printed command, replace BROKER, and any PASSWORD or VALUE, and add your \
+            `--command-config`. With Apache Kafka's controllers, it blocks each broker's stop, and can also be a change \
+            that the controller has failed to write. If you accept it, `apply` restarts that controller, which then \
+            overwrites ZooKeeper",
+        is_for_one_run: true;
 
     "Brokers", DEFAULT:
 

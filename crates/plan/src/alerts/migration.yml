@@ -24,6 +24,12 @@
         annotations:
           summary: No recent check has found ZooKeeper and KRaft equal
           description: A rollback could lose metadata. Run `kraft-bridge verify PLAN`.
+      - alert: KraftBridgeDirectWrite
+        expr: kraft_bridge_direct_writes_unresolved{job="CONTROLLER_JOB"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The controller has reverted a change that a tool made in ZooKeeper
+          description: The tool has reported success. `kraft-bridge status PLAN` prints the command that repeats the change.
       # Brokers in KRaft mode are a normal step: `rollback PLAN` restarts them in migration mode.
       - alert: KraftBridgeRollbackBlocked
         expr: kraft_bridge_rollback_blockers{job="CONTROLLER_JOB", code!="kraft-mode-brokers"} > 0

@@ -6,6 +6,7 @@
 //! version.
 
 use super::ErrorCode;
+use crate::wire::Blob;
 use crate::{NodeId, Offset, Timestamp};
 
 crate::codes! {
@@ -95,6 +96,8 @@ crate::messages! {
         zookeeper_sessions: Vec<i64>, since 0, tag 5;
         /// True if no client has fetched this process's `/metrics`.
         was_never_scraped: bool, since 0, tag 6;
+        /// The JSON of the znode that records the reverted changes of other ZooKeeper clients; empty if there are none.
+        direct_writes: Blob, since 0, tag 7;
     }
 
     /// One client's requests of one API that had a timeout of 0 or less.

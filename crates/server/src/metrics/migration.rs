@@ -3,7 +3,7 @@
 //! A value that is not known, or that has no meaning in the current phase, is omitted rather than 0.
 
 use kraft_bridge_health::Phase;
-use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
+use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus, direct_writes};
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -105,6 +105,13 @@ impl Metrics {
             help,
             finalize.assessment.blockers.is_empty(),
         );
+        let record = direct_writes(status);
+        let help =
+            "Number of changes by other ZooKeeper clients that were reverted since the takeover (dual write)";
+        self.add(PREFIX, "direct_writes", help, record.total);
+        let help =
+            "Number of reverted changes that have not been repeated through the Admin API (dual write)";
+        self.add(PREFIX, "direct_writes_unresolved", help, record.unresolved());
         // A controller without migration enabled runs no checks, and therefore reports no problem.
         let is_established = finalize.parity_age_seconds.is_some() && finalize.parity_problem.is_none();
         let help =

@@ -125,8 +125,8 @@ fn readiness_is_exported_only_where_it_is_known() {
     assert_eq!(
         exported(dual_write()),
         "migration_phase{phase=\"dual-write\"} 1, rollback_ready 0, \
-         rollback_blockers{code=\"kraft-mode-brokers\"} 1, finalize_ready 1, parity_established 1, \
-         parity_age_seconds 40"
+         rollback_blockers{code=\"kraft-mode-brokers\"} 1, finalize_ready 1, direct_writes 0, \
+         direct_writes_unresolved 0, parity_established 1, parity_age_seconds 40"
     );
     let unchecked = OnlineMigrationResponse {
         parity_age_ms: -1,

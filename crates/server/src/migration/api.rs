@@ -14,6 +14,7 @@ use kraft_bridge_migration::zk::{Outage, open_sessions};
 use kraft_bridge_protocol::rpc::{
     ErrorCode, MigrationAction, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
 };
+use kraft_bridge_protocol::wire::Blob;
 use kraft_bridge_protocol::{NodeId, Offset, OffsetAndEpoch};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -202,6 +203,11 @@ impl MigrationApi {
             is_shadowing: progress.driver.is_shadowing && !is_disconnected,
             live_zookeeper_brokers: progress.driver.live_brokers,
             assigned_brokers: progress.driver.assigned_brokers.into_iter().flatten().collect(),
+            direct_writes: progress
+                .driver
+                .direct_writes
+                .map(|record| Blob(record.encode().into()))
+                .unwrap_or_default(),
             ..Default::default()
         }
     }

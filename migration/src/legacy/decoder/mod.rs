@@ -14,8 +14,9 @@ use super::finding_sink::FindingSink;
 use super::foreign::ForeignZnodes;
 use super::password_encoder::{PasswordEncoder, decrypt_passwords};
 use super::{
-    ConfigMap, DeleteTopicEnable, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic,
-    acls, brokers, cluster, configs, consumers, producer_ids, quotas, tokens, topics,
+    ConfigMap, DIRECT_WRITES, DeleteTopicEnable, DirectWrites, LegacyCluster, Partition, PatternType,
+    QuotaEntity, ResourcePattern, Topic, acls, brokers, cluster, configs, consumers, producer_ids, quotas,
+    tokens, topics,
 };
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
@@ -341,6 +342,9 @@ impl Decoder {
             ["controller"] => cluster.controller = cluster::decode_controller(data, sink),
             ["controller_epoch"] => cluster.controller_epoch = cluster::decode_controller_epoch(data, sink),
             ["migration"] => cluster.migration = cluster::decode_migration(data, sink),
+            [name] if *name == &DIRECT_WRITES[1..] => {
+                cluster.direct_writes = Some(DirectWrites::decode(data))
+            }
             ["feature"] => cluster.features = cluster::decode_features(data, sink),
             ["latest_producer_id_block"] => cluster.producer_ids = producer_ids::decode(data, sink),
             _ => return false,
@@ -401,6 +405,7 @@ impl Decoder {
             ["controller"] => cluster.controller = None,
             ["controller_epoch"] => cluster.controller_epoch = None,
             ["migration"] => cluster.migration = None,
+            [_] if path == DIRECT_WRITES => cluster.direct_writes = None,
             ["feature"] => cluster.features.clear(),
             ["latest_producer_id_block"] => cluster.producer_ids = None,
             _ => {}

@@ -12,6 +12,8 @@ pub const RETRYING: &str = "retrying";
 pub const ZK_LEADERSHIP_CLAIMED: &str = "zk_leadership_claimed";
 /// ZooKeeper caught up with the log for the first time since leadership was claimed.
 pub const DUAL_WRITE: &str = "dual_write";
+/// A change that another client made in ZooKeeper was reverted.
+pub const DIRECT_WRITE: &str = "direct_write";
 /// A full parity check found ZooKeeper and KRaft equal.
 pub const PARITY_EQUAL: &str = "parity_equal";
 /// A parity check found differences or was inconclusive.

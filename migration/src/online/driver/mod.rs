@@ -41,7 +41,7 @@ use leadership::LeadershipState;
 use next_step::NextStep;
 pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
 
-use crate::legacy::LegacyCluster;
+use crate::legacy::{DirectWrites, LegacyCluster};
 
 /// Interval between polls of ZooKeeper while the driver is waiting or in sync.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -77,6 +77,9 @@ pub struct MigrationProgress {
     /// The inter-broker endpoints of the live brokers while the takeover is waiting, otherwise empty. Omits a
     /// broker whose listener has another name or security protocol.
     pub broker_endpoints: BTreeMap<NodeId, Endpoint>,
+    /// The changes of other ZooKeeper clients that were reverted since the takeover; `None` if there are none, or if
+    /// `written` is `None`.
+    pub direct_writes: Option<DirectWrites>,
     /// Time to wait before the next step, unless a record is committed or the leader changes.
     pub poll_interval: Duration,
 }
@@ -134,6 +137,11 @@ impl<H: MigrationHost> MigrationDriver<H> {
             assigned_brokers: next.assigned_brokers.clone(),
             live_brokers: next.live_brokers.clone(),
             broker_endpoints: next.broker_endpoints.clone(),
+            direct_writes: self
+                .leadership
+                .as_ref()
+                .and_then(LeadershipState::direct_writes)
+                .cloned(),
             poll_interval,
         };
         self.last_step = Some(next);

@@ -27,6 +27,7 @@ mod written;
 
 mod cleanup;
 mod deletion_guard;
+mod direct_writes;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,7 @@ use std::collections::BTreeSet;
 
 pub use cleanup::ZnodeInventory;
 pub use deletion_guard::{DeletionGuard, Deletions, TooManyDeletionsError};
+pub(crate) use direct_writes::Overwritten;
 use kraft_bridge_protocol::Timestamp;
 pub use seen::SeenZnodes;
 use stale::Stale;

@@ -65,21 +65,7 @@ impl Stale {
             compare_epochs,
             ..Stale::default()
         };
-        let diff = Diff {
-            observed,
-            wanted,
-            kraft_cluster_id: None,
-            relation: Relation::DualWrite,
-            // KRaft removes expired tokens. Until it does, they are written like any other.
-            now: Timestamp(0),
-            decisions: &DecisionOptions::default(),
-            min_insync_replicas: None,
-            salt: [0; 32],
-        };
-        let kinds = BTreeSet::from(KINDS);
-        for scope in scopes {
-            diff.for_scope(scope, &kinds, &mut stale);
-        }
+        diff(observed, wanted, scopes, &KINDS, &mut stale);
         if mutant!(SkipsTopicConfigs) && scopes.contains(&Scope::All) {
             stale.topics.values_mut().for_each(|topic| topic.configs = false);
         }
@@ -223,6 +209,31 @@ impl DiffSink for Stale {
     }
 
     fn count(&mut self, _: Kind, _: u64, _: u64) {}
+}
+
+/// Reports the differences of these `kinds` within `scopes`, by the rules of dual write.
+pub(super) fn diff(
+    observed: &LegacyCluster,
+    wanted: &Projection<'_>,
+    scopes: &BTreeSet<Scope>,
+    kinds: &[Kind],
+    sink: &mut dyn DiffSink,
+) {
+    let diff = Diff {
+        observed,
+        wanted,
+        kraft_cluster_id: None,
+        relation: Relation::DualWrite,
+        // KRaft removes expired tokens. Until it does, they are written like any other.
+        now: Timestamp(0),
+        decisions: &DecisionOptions::default(),
+        min_insync_replicas: None,
+        salt: [0; 32],
+    };
+    let kinds = kinds.iter().copied().collect();
+    for scope in scopes {
+        diff.for_scope(scope, &kinds, sink);
+    }
 }
 
 /// Returns the ZooKeeper topics within `scopes`, including those pending deletion.

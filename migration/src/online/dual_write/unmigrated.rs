@@ -13,15 +13,6 @@ use crate::legacy::paths::topic_path;
 use crate::translate::project::Projection;
 use crate::znode::{Stat, Zxid};
 
-/// The kinds of metadata that tools can write to ZooKeeper without a broker.
-const KINDS: [Kind; 5] = [
-    Kind::Topics,
-    Kind::BrokerConfigs,
-    Kind::Quotas,
-    Kind::Scram,
-    Kind::Acls,
-];
-
 /// Warnings about content that is not migrated.
 const NOT_MIGRATED: [Code; 2] = [Code::IgnoredQuota, Code::UnknownQuota];
 
@@ -77,7 +68,7 @@ fn written_late(
         salt: [0; 32],
     };
     let mut differing = DifferingPaths::default();
-    diff.for_kinds(&KINDS.into(), &mut differing);
+    diff.for_kinds(&Kind::WRITTEN_BY_TOOLS.into(), &mut differing);
     differing
         .0
         .retain(|path| znodes.get(path).is_some_and(|stat| stat.mzxid > last_use));

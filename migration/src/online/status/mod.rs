@@ -5,13 +5,15 @@ mod finalize;
 mod rollback;
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Blocker, BlockerCode, Finding, count_blockers};
+use kraft_bridge_diagnostics::{Blocker, BlockerCode, Finding, count_blockers, downgrade_blockers};
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::{NodeId, Offset};
 pub use rollback::RollbackStatus;
 use serde::Serialize;
 
 use kraft_bridge_health::Phase;
+
+use crate::legacy::DirectWrites;
 
 /// Status of an online migration.
 #[derive(Debug, Serialize)]
@@ -43,6 +45,10 @@ pub struct MigrationStatus {
     /// The reason why parity is not currently established during dual write.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parity_problem: Option<String>,
+    /// The changes of other ZooKeeper clients that were reverted and are not in KRaft, as warnings. `finalize` has them as
+    /// blockers in [`Assessment::findings`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub direct_writes: Vec<Finding>,
     /// Whether the operation is possible.
     #[serde(flatten)]
     pub assessment: Assessment,
@@ -89,7 +95,8 @@ impl Assessment {
             if self.blockers.is_empty() {
                 *self = Assessment::default();
             }
-            let message = "the findings name applications that may stop working";
+            let message =
+                "the findings name applications that may stop working, or their changes that are lost";
             self.blockers
                 .push(Blocker::new(BlockerCode::ApplicationsAffected, message));
         }
@@ -136,14 +143,20 @@ impl MigrationStatus {
         };
         // A failed request is never shown as a success, even if its blocker has just been resolved.
         if response.error_code != ErrorCode::None && assessment.blockers.is_empty() {
-            let message = response.error_message.unwrap_or(response.error_code.to_string());
+            let message = response
+                .error_message
+                .clone()
+                .unwrap_or(response.error_code.to_string());
             assessment.blockers = vec![Blocker::new(BlockerCode::RequestRejected, message)];
         }
         let zookeeper_offset = Some(response.zookeeper_offset).filter(|end| *end >= Offset(0));
         // In the shadow phase ZooKeeper lists brokers that have not registered with the controllers.
         let (live, assigned) = (&response.live_zookeeper_brokers, &response.assigned_brokers);
         let offline = assigned.iter().filter(|id| !live.contains(id));
+        let mut direct_writes = direct_writes(&response).findings();
+        downgrade_blockers(&mut direct_writes);
         MigrationStatus {
+            direct_writes,
             phase: Phase::from_migration(response.phase),
             state: response.phase,
             committed_offset: response.committed_offset,
@@ -158,6 +171,14 @@ impl MigrationStatus {
             assessment,
             confirmation_token: None,
         }
+    }
+}
+
+/// Returns the changes of other ZooKeeper clients that the controllers have reverted.
+pub fn direct_writes(response: &OnlineMigrationResponse) -> DirectWrites {
+    match &*response.direct_writes.0 {
+        [] => DirectWrites::default(),
+        record => DirectWrites::decode(record),
     }
 }
 

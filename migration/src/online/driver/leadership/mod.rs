@@ -3,6 +3,7 @@
 mod blockers;
 mod chunks;
 mod deletion_guard;
+mod direct_writes;
 mod initial_copy;
 mod isr_growth;
 mod ownership;
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use deletion_guard::Reconciliation;
+use direct_writes::DirectWriteTracker;
 use initial_copy::ShadowCopies;
 use isr_growth::IsrGrowth;
 use kraft_bridge_diagnostics::Blocker;
@@ -33,7 +35,7 @@ use super::state::DriverStep;
 use super::zk_cache::{ConflictingPaths, ZkCache};
 use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
-use crate::legacy::{LegacyCluster, MigrationZnode};
+use crate::legacy::{DirectWrites, LegacyCluster, MigrationZnode};
 use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 
 /// After a rollback, how often to check whether a deposed leader has claimed leadership again.
@@ -66,6 +68,7 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     /// Paths to check during the next full read of ZooKeeper.
     conflicts: ConflictingPaths,
     reconciliation: Reconciliation,
+    direct_writes: DirectWriteTracker,
     /// The voters, which must all be ready before the migration starts.
     voters: Vec<NodeId>,
     refresh: RefreshSchedule,
@@ -98,6 +101,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             brokers_may_be_ahead: true,
             conflicts: ConflictingPaths::default(),
             reconciliation: Reconciliation::Pending(Box::default()),
+            direct_writes: DirectWriteTracker::default(),
             voters: Vec::new(),
             refresh: RefreshSchedule::default(),
             logged: None,
@@ -112,6 +116,11 @@ impl<H: MigrationHost> LeadershipState<H> {
     /// Returns the cached contents of ZooKeeper, and the monotonic time at which their last read started.
     pub(super) fn last_read(&self) -> Option<(&LegacyCluster, Duration)> {
         Some((self.cache.as_ref()?.cluster(), self.refresh.last_started))
+    }
+
+    /// Returns the changes that were reverted, as of this leader's last write.
+    pub(super) fn direct_writes(&self) -> Option<&DirectWrites> {
+        self.direct_writes.record.as_ref()
     }
 
     /// Returns true if this node holds ZooKeeper controller leadership.

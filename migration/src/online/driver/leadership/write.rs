@@ -1,4 +1,5 @@
-//! One round of dual write: plan the changes, check them against the deletion guard, and write them.
+//! One round of dual write: plan the changes, check them against the deletion guard, record those that revert
+//! another client's, and write them.
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::OffsetAndEpoch;
@@ -22,12 +23,12 @@ use crate::znode::ZkTransaction;
 const EPOCH_WRITES_MAX: u32 = 4;
 
 /// The transactions that make the pending scopes in ZooKeeper match a committed image.
-struct WritePlan {
-    image: MetadataImage,
+pub(super) struct WritePlan {
+    pub(super) image: MetadataImage,
     /// End of the records in `image`.
-    end: OffsetAndEpoch,
+    pub(super) end: OffsetAndEpoch,
     options: PlanOptions,
-    txns: Vec<ZkTransaction>,
+    pub(super) txns: Vec<ZkTransaction>,
 }
 
 impl<H: MigrationHost> LeadershipState<H> {
@@ -43,11 +44,26 @@ impl<H: MigrationHost> LeadershipState<H> {
     }
 
     async fn write_pending(&mut self, host: &H) -> Result<(), DriverError> {
-        let Some(planned) = self.plan_write(host)? else {
+        let Some(mut planned) = self.plan_write(host)? else {
             return Ok(());
         };
         self.check_deletions(host, &planned).await?;
-        self.apply(host, planned).await
+        if let (Some(cache), Phase::Claimed(claimed)) = (&self.cache, &self.phase) {
+            let log_end = self.written.or(claimed.claim.log_end);
+            self.direct_writes
+                .prepare(host, cache.cluster(), log_end, &mut planned)
+                .await;
+        }
+        let (image, end) = (planned.image.clone(), planned.end);
+        let result = self.apply(host, planned).await;
+        if matches!(
+            result,
+            Ok(()) | Err(DriverError::Write(WriteError::Rejected { .. }))
+        ) {
+            self.direct_writes.recorded(self.epoch);
+        }
+        self.direct_writes.finish(image, result.is_ok().then_some(end));
+        result
     }
 
     /// Plans the write of the latest committed image. Returns `None` without an image, a cache or a claim.

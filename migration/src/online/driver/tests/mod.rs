@@ -5,6 +5,7 @@ mod blockers;
 mod bulk;
 mod claim;
 mod deletion_guard;
+mod direct_writes;
 mod lost_data;
 mod milestones;
 mod propagation;

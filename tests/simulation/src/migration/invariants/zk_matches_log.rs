@@ -18,7 +18,13 @@ pub(super) fn check(context: &WriteContext<'_>, _: &mut InvariantState) -> Resul
     if context.has_external_writers {
         return Ok(());
     }
-    let differences = differences(&context.tree.cluster(None), image);
+    let zookeeper = context.tree.cluster(None);
+    if let Some(record) = &zookeeper.direct_writes {
+        return Err(format!(
+            "a controller's own writes count as direct writes: {record:?}"
+        ));
+    }
+    let differences = differences(&zookeeper, image);
     match differences.first() {
         None => Ok(()),
         Some(first) => Err(format!(
