@@ -316,6 +316,7 @@ impl<'a> Driver<'a> {
                         let mut seen = self.observer.observe(scope);
                         seen.add_states(self.site.states(scope));
                         seen.processes = self.watch(&sequencer.watched())?;
+                        self.report_direct_writes(&seen);
                         input = Some(Input::Observed(seen));
                     }
                     Effect::FindProcesses(nodes) => {

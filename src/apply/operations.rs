@@ -6,11 +6,11 @@ use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{unregister_brokers, upgrade_features};
-use kraft_bridge_diagnostics::{Blocker, Finding, Severity};
+use kraft_bridge_diagnostics::{Blocker, Finding, Severity, accept};
 use kraft_bridge_files::atomic_file::{self, list_names};
 use kraft_bridge_guard::{Store, activity, clients, data};
 use kraft_bridge_migration::capture::file::SecretsMode;
-use kraft_bridge_migration::online::status::MigrationStatus;
+use kraft_bridge_migration::online::status::{MigrationStatus, direct_writes};
 use kraft_bridge_migration::parity::Verdict;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_observe::source::Source;
@@ -19,7 +19,7 @@ use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
-use super::clients::{check_monitoring, zero_timeouts};
+use super::clients::{DIRECT_WRITES, check_monitoring, zero_timeouts};
 use super::verification::verify;
 use super::{Driver, Findings, files};
 use crate::workflows::plan_check::check_plan;
@@ -56,14 +56,14 @@ impl Driver<'_> {
             Operation::CheckHandOver => self.check_hand_over(),
             Operation::CheckShadow => check_shadow(plan),
             Operation::CheckFinalize => {
-                if confirmation_token(plan)?.is_some() {
+                if confirmation_token(plan, findings)?.is_some() {
                     preflight(plan, findings)?;
                     check_monitoring(plan, findings);
                     findings.replace("zero timeouts", zero_timeouts(plan)?);
                 }
                 Ok(())
             }
-            Operation::Finalize => finalize(plan),
+            Operation::Finalize => finalize(plan, findings),
             Operation::Rollback => roll_back(plan),
             Operation::VerifyCopy => self.verify_copy(),
             Operation::CheckTopics => self.check_topics(),
@@ -209,12 +209,15 @@ pub(super) fn verify_inputs(plan: &Plan, with_data: bool) -> anyhow::Result<(Sou
 }
 
 /// Returns the token with which the migration can be finalized; `None` if it is finalized already.
-fn confirmation_token(plan: &Plan) -> anyhow::Result<Option<String>> {
-    let status =
-        MigrationStatus::for_finalize(Quorum::for_plan(plan)?.send(MigrationAction::Describe, None)?);
+fn confirmation_token(plan: &Plan, findings: &mut Findings) -> anyhow::Result<Option<String>> {
+    let response = Quorum::for_plan(plan)?.send(MigrationAction::Describe, None)?;
+    let mut lost = direct_writes(&response).findings();
+    let status = MigrationStatus::for_finalize(response);
     if status.state == MigrationPhase::PostMigration {
         return Ok(None);
     }
+    accept(&mut lost, &plan.manifest.accepted);
+    findings.replace(DIRECT_WRITES, lost);
     let blockers = &status.assessment.blockers;
     status
         .confirmation_token
@@ -222,10 +225,14 @@ fn confirmation_token(plan: &Plan) -> anyhow::Result<Option<String>> {
         .map(Some)
 }
 
-fn finalize(plan: &Plan) -> anyhow::Result<()> {
-    let Some(token) = confirmation_token(plan)? else {
+fn finalize(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
+    let Some(token) = confirmation_token(plan, findings)? else {
         return Ok(());
     };
+    // A tool may have written to ZooKeeper while the run was waiting for the confirmation.
+    if let Some(blockers) = findings.take_failure() {
+        bail!("{blockers}");
+    }
     let status =
         MigrationStatus::for_finalize(Quorum::for_plan(plan)?.send(MigrationAction::Finalize, Some(token))?);
     ensure!(

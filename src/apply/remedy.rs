@@ -45,6 +45,10 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
             "once those clients set a timeout, `{}{arguments} --accept zero-timeout-request`",
             plan.command(goal)
         ),
+        Remedy::AcceptDirectWrites => format!(
+            "repeat the intended changes through the Admin API. To discard the others, `{}{arguments} --accept direct-write`",
+            plan.command(goal)
+        ),
         Remedy::Rescue => crate::workflows::apache::rescue(plan),
         Remedy::Apply => format!("`{}{arguments}`", plan.command(Goal::Migrate)),
         Remedy::RollBack => format!("`{}{arguments}`", plan.command(Goal::RollBack)),

@@ -2,7 +2,7 @@
 
 use anyhow::{bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding, accept};
 use kraft_bridge_guard::data;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
@@ -12,6 +12,7 @@ use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan};
 
+use super::clients::DIRECT_WRITES;
 use super::operations::verify_inputs;
 use super::{Findings, files, plain_text, record};
 use crate::report::{ReportDocument, write_page};
@@ -67,6 +68,10 @@ pub(super) fn verify(
     match report.verdict {
         Verdict::Equal => Ok(None),
         _ if !plan.manifest.controller_behavior().maintains_parity && !report.differences.is_empty() => {
+            // The restart of the controller would discard the change of a tool, so it needs the operator's consent.
+            let mut changes = direct_writes(&report).collect_vec();
+            accept(&mut changes, &plan.manifest.accepted);
+            findings.replace(DIRECT_WRITES, changes);
             bail!(Diverged(format!(
                 "ZooKeeper differs from the metadata log:\n{}\nthe full report is {page}",
                 report.differences.iter().take(10).join("\n")
@@ -90,6 +95,14 @@ pub(super) fn verify(
             "some partitions were not checked, because brokers were removed from the plan; {page} lists them"
         ))),
     }
+}
+
+/// Returns a blocker for each difference that a tool can have made in ZooKeeper.
+pub(super) fn direct_writes(report: &ParityReport) -> impl Iterator<Item = Finding> {
+    let differences = report.differences.iter();
+    differences
+        .filter(|difference| difference.can_be_from_tool())
+        .map(|difference| Code::DirectWrite.at(&difference.path, difference.to_string()))
 }
 
 /// Fails unless `source` can be read and still has the plan's cluster, which `cleanup` deletes.

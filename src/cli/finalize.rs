@@ -3,6 +3,7 @@
 use anyhow::{bail, ensure};
 use clap::Args;
 use kraft_bridge_diagnostics::{Code, accept, count_blockers};
+use kraft_bridge_migration::online::status::direct_writes;
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 use kraft_bridge_terminal::Output;
@@ -30,7 +31,8 @@ use crate::workflows::zero_timeouts;
 /// returns to it.
 ///
 /// Topic requests with timeout 0, which Apache Kafka controllers would not perform, are a blocker unless you pass
-/// `--accept zero-timeout-request` or the plan keeps kraft-bridge controllers.
+/// `--accept zero-timeout-request` or the plan keeps kraft-bridge controllers. So is a change that a tool
+/// has made in ZooKeeper during dual write, until you repeat it through the Admin API or pass `--accept direct-write`.
 ///
 /// Exit status: 0 if the migration is or can be finalized, 1 if there are blockers, 2 if the quorum could not
 /// be queried.
@@ -57,7 +59,9 @@ impl Finalize {
         match self.migration.target.resolve()? {
             Target::Quorum(quorum) => {
                 self.executor.reject_for_quorum()?;
-                let accepted = self.accept.for_quorum(&[Code::ZeroTimeoutRequest])?;
+                let accepted = self
+                    .accept
+                    .for_quorum(&[Code::ZeroTimeoutRequest, Code::DirectWrite])?;
                 ensure!(
                     !apply || self.confirm.is_some(),
                     "--apply requires --confirm <TOKEN>; run the command without --apply to get the token"
@@ -67,6 +71,7 @@ impl Finalize {
                     MigrationPhase::Migration => zero_timeouts::findings(&quorum.reports()?),
                     _ => Vec::new(),
                 };
+                findings.extend(direct_writes(&response).findings());
                 accept(&mut findings, accepted);
                 if apply && count_blockers(&findings) == 0 {
                     response = quorum.send(MigrationAction::Finalize, self.confirm)?;

@@ -9,12 +9,12 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{BrokerClient, runtime};
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::online::rollback_preview::{LiveSessions, Rollback, Sessions};
-use kraft_bridge_migration::parity::{self, CompareOptions};
+use kraft_bridge_migration::parity::{self, CompareOptions, ParityReport};
 use kraft_bridge_migration::zk::{ControllerSession, Ensemble, HealthReader, QuorumLeader};
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_network::random_bytes;
@@ -28,6 +28,7 @@ use kraft_bridge_protocol::rpc::MetadataRequest;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::{COPIED, takeover_file};
+use crate::apply::verification::direct_writes;
 use crate::apply::{Driver, files, plain_text};
 use crate::workflows::rollback::ZookeeperCopy;
 
@@ -51,6 +52,15 @@ impl Driver<'_> {
         })?;
         let copy = ZookeeperCopy::read(&Source::for_plan(self.plan))?;
         if let Some(log) = copied(self.export_logs(false)?)? {
+            // The brokers apply what tools write to ZooKeeper, but the rollback writes the log over it.
+            let report = self.compare(&log)?;
+            let overwritten = direct_writes(&report).map(|finding| {
+                finding.with_severity(Severity::Warning).with_advice(
+                    "the rollback writes KRaft's value to ZooKeeper",
+                    "if a tool has made this change in ZooKeeper, repeat it after the rollback",
+                )
+            });
+            self.note(overwritten.collect());
             let result = copy.roll_back(log.input(), true)?;
             ensure!(result.blockers.is_empty(), result.blockers.iter().join("\n"));
             let lost = result.parity.iter().flat_map(|report| &report.differences);
@@ -113,16 +123,7 @@ impl Driver<'_> {
         match self.export_logs(false) {
             Ok(log) => {
                 if let Some(log) = copied(log)? {
-                    let options = CompareOptions {
-                        kinds: COPIED.into(),
-                        ..default_compare_options()?
-                    };
-                    let report = parity::compare(
-                        Source::for_plan(self.plan).read()?.observed(),
-                        log.input(),
-                        &options,
-                        None,
-                    );
+                    let report = self.compare(&log)?;
                     let finding = |it: &Difference| {
                         Code::RollbackLosesMetadata
                             .at(&it.path, it.to_string())
@@ -139,6 +140,16 @@ impl Driver<'_> {
             ))),
         }
         Ok(())
+    }
+
+    /// Compares ZooKeeper with `log`, apart from the states of the partitions.
+    fn compare(&self, log: &CommittedMetadata) -> anyhow::Result<ParityReport> {
+        let options = CompareOptions {
+            kinds: COPIED.into(),
+            ..default_compare_options()?
+        };
+        let zookeeper = Source::for_plan(self.plan).read()?;
+        Ok(parity::compare(zookeeper.observed(), log.input(), &options, None))
     }
 
     /// Reads the controllers' logs on their hosts. Those of a majority are enough.

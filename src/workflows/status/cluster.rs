@@ -8,7 +8,7 @@ use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{ControllerState, MigrationState, Observation};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
-use kraft_bridge_terminal::{Column, Diagnostic, Terminal, or_dash, or_none};
+use kraft_bridge_terminal::{Column, Diagnostic, FindingsText, Terminal, or_dash, or_none};
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
@@ -95,6 +95,11 @@ impl ClusterStatus {
             sections.push(terminal.table(CONTROLLERS, self.controllers.iter().map(ControllerStatus::row)));
         }
         sections.extend(self.migration_fields().map(|fields| terminal.fields(fields)));
+        let lost = self.migration.iter().map(|migration| &migration.direct_writes);
+        sections.extend(
+            lost.filter(|lost| !lost.is_empty())
+                .map(|lost| FindingsText::for_run(lost).to_string()),
+        );
         // Until the controllers are started, a complete status lacks only the quorum.
         let is_stopped = |controller: &ControllerStatus| controller.is_listening == Some(false);
         let needs_no_quorum = self.phase == Some(Phase::Zookeeper) && self.controllers.iter().all(is_stopped);
@@ -114,6 +119,8 @@ impl ClusterStatus {
             .map(|lag| counted(lag, "record", "records"));
         let lag = ("ZooKeeper lag", lag.unwrap_or("not being written".to_owned()));
         let rollback = ("rollback blockers", list(&migration.rollback_blockers));
+        let lost =
+            (!migration.direct_writes.is_empty()).then(|| "KRaft lacks the direct writes below".to_owned());
         match self.phase? {
             Phase::Shadow => Some(vec![("takeover blockers", list(&migration.blockers)), rollback]),
             Phase::DualWrite => Some(vec![
@@ -122,7 +129,10 @@ impl ClusterStatus {
                     "parity",
                     migration.parity_problem.clone().unwrap_or("confirmed".to_owned()),
                 ),
-                ("finalize blockers", list(&migration.blockers)),
+                (
+                    "finalize blockers",
+                    list(&migration.blockers.iter().cloned().chain(lost).collect::<Vec<_>>()),
+                ),
                 rollback,
             ]),
             Phase::RollingBack => Some(vec![lag, rollback]),

@@ -12,7 +12,7 @@ use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse};
 use kraft_bridge_protocol::text::{counted, span};
-use kraft_bridge_terminal::{Column, Diagnostic, Terminal, or_dash};
+use kraft_bridge_terminal::{Column, Diagnostic, FindingsText, Terminal, or_dash};
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
@@ -120,6 +120,9 @@ impl MigrationSummary {
             format!("{possible}: {}", self.rollback.reason),
         ));
         let mut sections = vec![terminal.fields(fields)];
+        if !self.status.direct_writes.is_empty() {
+            sections.push(FindingsText::for_run(&self.status.direct_writes).to_string());
+        }
         // Before the takeover, the blockers are the reasons why the migration has not started.
         if self.status.state == MigrationPhase::PreMigration {
             let blockers = self.status.assessment.blockers.iter();

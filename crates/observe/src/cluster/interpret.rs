@@ -171,6 +171,7 @@ pub(super) fn migration_state(response: &OnlineMigrationResponse) -> MigrationSt
             .iter()
             .any(|blocker| blocker.code == BlockerCode::ZookeeperUnreachable),
         parity_problem: status.parity_problem.or(unchecked),
+        direct_writes: status.direct_writes,
         rollback_blockers: blockers(&MigrationStatus::for_rollback(response.clone())),
         ..MigrationState::default()
     }

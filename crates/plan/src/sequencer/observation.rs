@@ -209,6 +209,9 @@ pub struct MigrationState {
     pub blockers: Vec<String>,
     /// The blockers of `rollback` that remain after the brokers have left KRaft mode.
     pub rollback_blockers: Vec<String>,
+    /// The changes of other ZooKeeper clients that were reverted and are not in KRaft, as warnings. They block `finalize`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub direct_writes: Vec<kraft_bridge_diagnostics::Finding>,
     /// True if the active controller reports that it has no connection to ZooKeeper.
     #[serde(skip)]
     pub is_disconnected: bool,

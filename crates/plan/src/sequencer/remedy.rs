@@ -28,6 +28,8 @@ pub enum Remedy {
     AcceptUnknownSettings,
     /// Repeat the run, although clients have sent topic requests with timeout 0.
     AcceptZeroTimeouts,
+    /// Repeat the run, although KRaft lacks changes that tools have made in ZooKeeper.
+    AcceptDirectWrites,
     /// Replace Apache Kafka's controllers, which do not keep ZooKeeper up to date.
     Rescue,
     /// Run `apply`.
@@ -43,6 +45,7 @@ impl Remedy {
             _ if finding.severity != Severity::Blocker => None,
             Code::SettingsNotChecked => Some(Remedy::AcceptUnknownSettings),
             Code::ZeroTimeoutRequest => Some(Remedy::AcceptZeroTimeouts),
+            Code::DirectWrite => Some(Remedy::AcceptDirectWrites),
             Code::RestartChangesSetting
             | Code::DynamicThreads
             | Code::DynamicListenerConfigs

@@ -140,7 +140,8 @@ fn writer_that_fails_is_rolled_back_restarted_and_replaced() {
     znodes
         .replace("/kafka/config/topics/orders", "604800000", "604800001")
         .unwrap();
-    assert_contains(&migration.run(&takeover, 1), "restarting controller");
+    let discard = format!("{takeover} --accept direct-write");
+    assert_contains(&migration.run(&discard, 1), "restarting controller");
     assert_contains(&znodes.get("/kafka/config/topics/orders").unwrap(), "604800000");
     migration.admin(
         Tool::Configs,
