@@ -65,7 +65,8 @@ fn introduction(plan: &Plan, path: &str) -> String {
 
 This is an {method} migration from Kafka {source_release} to {release}. `apply` performs the steps below, and waits at each gate.
 {executor}
-First [update your alerts](#metrics-that-change).
+First [update your alerts](#metrics-that-change), and switch every tool that writes to ZooKeeper to `--bootstrap-server`.
+Once KRaft has the metadata, such a tool still reports success, but its changes have no effect.
 
 ```sh
 kraft-bridge preflight {path}
@@ -303,7 +304,7 @@ mod tests {
         let text = text(&manifest(Method::Online, 100, &[3000, 3001, 3002]));
         let (steps, table) = text.split_once("## Nodes").unwrap();
         assert!(steps.contains("On nodes 1–100, 3000–3002."));
-        assert!(steps.split_whitespace().count() < 940);
+        assert!(steps.split_whitespace().count() < 970);
         assert!(table.contains("| 100 | host-100 | broker at host-100:9092 |"));
     }
 }

@@ -21,6 +21,7 @@ pub(crate) mod producer_ids;
 pub(crate) mod quotas;
 pub(crate) mod scram;
 pub(crate) mod tokens;
+mod tool_traces;
 pub(crate) mod topics;
 
 pub mod password_encoder;

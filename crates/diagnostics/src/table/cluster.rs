@@ -113,6 +113,13 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
     ForeignZnodes = "foreign-znodes", Info,
         summary: "znodes do not belong to Kafka",
         impact: "not migrated";
+    ZookeeperTool = "zookeeper-tool", Warning,
+        summary: "a tool has written to ZooKeeper directly",
+        impact: "from the takeover or the outage on, such a tool still reports success, but its changes have no effect: a \
+            longer retention, a new password and a removed ACL are all ignored",
+        fix: "first switch every script and tool to the Admin API, such as `--bootstrap-server` instead of `--zookeeper`",
+        note: "the evidence can be old. Kafka's own tools leave none when they change configs, credentials or ACLs, so \
+            also search your scripts for ZooKeeper's address";
     DirectWrite = "direct-write", Blocker(ByCode),
         summary: "a tool has changed ZooKeeper during dual write, and KRaft does not have the change",
         impact: "the change is lost, although the tool has reported success",

@@ -16,7 +16,7 @@ use super::password_encoder::{PasswordEncoder, decrypt_passwords};
 use super::{
     ConfigMap, DIRECT_WRITES, DeleteTopicEnable, DirectWrites, LegacyCluster, Partition, PatternType,
     QuotaEntity, ResourcePattern, Topic, acls, brokers, cluster, configs, consumers, producer_ids, quotas,
-    tokens, topics,
+    tokens, tool_traces, topics,
 };
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
@@ -112,6 +112,9 @@ impl Decoder {
         if cluster::is_notification(segments) {
             let (path, created) = (znode.path.to_owned(), Timestamp(znode.stat.ctime));
             self.cluster.notifications.insert(path, created);
+        }
+        if let Some(evidence) = tool_traces::find(segments, znode) {
+            sink.add(Code::ZookeeperTool, evidence);
         }
         self.cluster.origin.insert(znode.path, Some(&znode.stat));
         let known = match segments {
