@@ -5,6 +5,7 @@ mod busy;
 mod changes;
 mod containers;
 mod damaged_logs;
+mod direct_writes;
 mod first_checks;
 mod gates;
 mod hosts;
