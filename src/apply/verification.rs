@@ -2,9 +2,9 @@
 
 use anyhow::{bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Code, Finding, accept};
+use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
 use kraft_bridge_guard::data;
-use kraft_bridge_migration::diff::Kind;
+use kraft_bridge_migration::diff::{Difference, Kind};
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_observe::journal;
@@ -71,7 +71,13 @@ pub(super) fn verify(
             // The restart of the controller would discard the change of a tool, so it needs the operator's consent.
             let mut changes = direct_writes(&report).collect_vec();
             accept(&mut changes, &plan.manifest.accepted);
+            changes.extend(report.differences.iter().filter_map(topic_without_id));
+            let is_blocked = count_blockers(&changes) > 0;
             findings.replace(DIRECT_WRITES, changes);
+            ensure!(
+                !is_blocked,
+                "ZooKeeper differs from the metadata log; the full report is {page}"
+            );
             bail!(Diverged(format!(
                 "ZooKeeper differs from the metadata log:\n{}\nthe full report is {page}",
                 report.differences.iter().take(10).join("\n")
@@ -103,6 +109,28 @@ pub(super) fn direct_writes(report: &ParityReport) -> impl Iterator<Item = Findi
     differences
         .filter(|difference| difference.can_be_from_tool())
         .map(|difference| Code::DirectWrite.at(&difference.path, difference.to_string()))
+}
+
+/// Reports a topic znode that an Apache Kafka controller cannot overwrite.
+fn topic_without_id(difference: &Difference) -> Option<Finding> {
+    let Difference {
+        path, entity, kraft, ..
+    } = difference.lacks_topic_id().then_some(difference)?;
+    let fix = match kraft {
+        Some(id) => format!("add \"topic_id\":\"{id}\" to the JSON of the znode"),
+        None => format!(
+            "in zookeeper-shell.sh, run `deleteall {path}` and `delete /config/topics/{entity}`. If you need the topic, \
+             then create it through the Admin API"
+        ),
+    };
+    let finding = Code::WriterStuck.at(
+        path,
+        format!("a tool has written topic {entity} without a topic id"),
+    );
+    Some(finding.with_advice(
+        "after its next election, the active controller stops writing to ZooKeeper",
+        fix,
+    ))
 }
 
 /// Fails unless `source` can be read and still has the plan's cluster, which `cleanup` deletes.

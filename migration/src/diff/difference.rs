@@ -63,6 +63,12 @@ pub struct Difference {
 }
 
 impl Difference {
+    /// Returns true if this is a topic whose znode has no topic id.
+    pub fn lacks_topic_id(&self) -> bool {
+        let value = self.zookeeper.as_deref().unwrap_or_default();
+        self.kind == Kind::Topics && (value == "none" || value.starts_with("id none"))
+    }
+
     /// Returns true unless only a controller writes this entity or field to ZooKeeper.
     pub fn can_be_from_tool(&self) -> bool {
         match (self.kind, self.field.as_deref()) {
