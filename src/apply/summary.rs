@@ -126,14 +126,9 @@ impl<'a> Summary<'a> {
             "Kafka {release} and each broker's {}",
             names.unique().join(" or ")
         ));
-        let originals = if release.needs_record_conversion() {
-            ", including the original segments of the coordinators' topics"
-        } else {
-            ""
-        };
         let aside = format!(
-            "each node has files that were set aside{originals}. Remove them when you trust the cluster; the \
-             node's log in {} names them",
+            "each node has files that were set aside, including the originals of any converted segments. Remove \
+             them when you trust the cluster; the node's log in {} names them",
             files::logs(plan).display()
         );
         let services =

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::{Format, HEADER_LENGTH, Header};
-use kraft_bridge_raft::storage::file_names::parse_segment;
+use kraft_bridge_raft::storage::file_names::{indexes, parse_segment};
 use serde::{Deserialize, Serialize};
 
 /// Size of an offset index entry: a relative offset and a position.
@@ -129,6 +129,20 @@ impl SegmentFile {
             })
         };
         names.iter().filter_map(segment).collect()
+    }
+
+    /// Returns the names of the existing files that contain positions in this segment. The broker rebuilds missing
+    /// indexes, but trusts those that it finds.
+    pub(super) fn index_names(&self) -> Result<Vec<String>, FileError> {
+        let mut names = Vec::new();
+        for index in indexes(self.base_offset) {
+            for name in [format!("{index}.swap"), index] {
+                let path = self.path.with_file_name(&name);
+                let found = if_exists(path.symlink_metadata()).map_err(FileError::at(&path, "stat"))?;
+                names.extend(found.map(|_| name));
+            }
+        }
+        Ok(names)
     }
 
     /// Returns the names of both index files if one of them ends in an entry of zeros.

@@ -150,7 +150,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     RevertDiskSpace = "revert-disk-space", Blocker(ByCode),
         summary: "a file system has too little free space for the converted segments",
         impact: "--apply would fail, and the broker could not start until it is repeated or undone",
-        fix: "free that space, or revert to Kafka 3.4.1 or newer, which needs no conversion";
+        fix: "free that space. For Kafka 3.4.1 or newer, only the segments with records of consumer, share or \
+            streams groups are converted";
     RevertExportNotChecked = "revert-export-not-checked", Warning,
         summary: "the broker has no copy of the metadata log",
         impact: "the export was not compared with it",
@@ -205,7 +206,7 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "stop the producer before the revert, and start it again afterwards";
     RevertUnknownRecords = "revert-unknown-records", Blocker(ByCode),
         summary: "`__consumer_offsets` contains a type of record that kraft-bridge does not know",
-        impact: "the old brokers do not load these records, so the state in them is lost",
+        impact: "the revert removes these records, so the state in them is lost",
         fix: "use a version of kraft-bridge that supports the brokers' release";
     RevertUnconvertible = "revert-unconvertible", Blocker(Never("the old brokers would report no error to clients")),
         summary: "a coordinator's record can be neither read by the old release nor converted",

@@ -18,8 +18,19 @@ use crate::{BrokerDirError, records};
 /// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
 const LIVE_ATTEMPTS: usize = 5;
 
-/// Reads every record of one broker's `replicas`, converts it without writing the result, and returns the
-/// findings, ordered by path. `is_live` is true if the broker may be running.
+/// The segments that a conversion changes, each with its size in bytes afterwards, without a torn tail.
+pub(crate) type ConvertedSegments = BTreeMap<PathBuf, u64>;
+
+/// The result of a conversion that writes nothing.
+#[derive(Debug, Default)]
+pub(crate) struct Inspection {
+    /// The findings, ordered by path.
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) converted: ConvertedSegments,
+}
+
+/// Reads every record of one broker's `replicas`, and converts it without writing the result. `is_live` is true if
+/// the broker may be running.
 ///
 /// # Errors
 ///
@@ -28,34 +39,38 @@ pub(crate) fn inspect_replicas(
     replicas: &[(CoordinatorTopic, PathBuf)],
     conversion: &Conversion,
     is_live: bool,
-) -> Result<Vec<Finding>, BrokerDirError> {
+) -> Result<Inspection, BrokerDirError> {
     let attempts = if is_live { LIVE_ATTEMPTS } else { 1 };
-    // A replica and its future replica contain the same groups.
-    let mut findings = BTreeMap::new();
+    let mut all = Inspection::default();
     for (topic, directory) in replicas {
-        for finding in retry(attempts, directory, || inspect(*topic, directory, conversion))? {
-            findings.insert((finding.path.clone(), finding.code), finding);
-        }
+        let replica = retry(attempts, directory, || inspect(*topic, directory, conversion))?;
+        all.findings.extend(replica.findings);
+        all.converted.extend(replica.converted);
     }
-    Ok(findings.into_values().collect())
+    all.findings
+        .sort_by_cached_key(|finding| (finding.path.clone(), finding.code));
+    Ok(all)
 }
 
 fn inspect(
     topic: CoordinatorTopic,
     directory: &Path,
     conversion: &Conversion,
-) -> Result<Vec<Finding>, BrokerDirError> {
+) -> Result<Inspection, BrokerDirError> {
     let (mut groups, mut transactions) = (GroupState::default(), TransactionState::default());
     let (mut failures, mut first_failure) = (0_u64, None);
+    let mut converted = ConvertedSegments::new();
     for_each_batch(directory, |reader| {
         let batch = reader.batch();
         let time = Header::decode(batch)
             .and_then(|header| header.timestamp)
             .unwrap_or_default();
-        let replayed = batches::convert(topic, batch, conversion).and_then(|_| {
+        let replayed = batches::convert(topic, batch, conversion).and_then(|new| {
+            add_size(&mut converted, reader, new.as_deref());
             records::for_each(batch, &mut |record| match topic {
                 CoordinatorTopic::Offsets => groups.apply(record, time),
                 CoordinatorTopic::Transactions => transactions.apply(record),
+                CoordinatorTopic::ShareState => Ok(()),
             })
         });
         if let Err(error) = replayed {
@@ -74,7 +89,17 @@ fn inspect(
             format!("{batches} cannot be converted for Kafka {release}, starting with {first}"),
         )
     }));
-    Ok(findings)
+    Ok(Inspection { findings, converted })
+}
+
+/// Counts the reader's batch if it has a `new` content, or follows such a batch in its segment.
+fn add_size(converted: &mut ConvertedSegments, reader: &SegmentReader<'_>, new: Option<&[u8]>) {
+    let length = new.unwrap_or(reader.batch()).len() as u64;
+    if let Some(size) = converted.get_mut(reader.path) {
+        *size += length;
+    } else if new.is_some() {
+        converted.insert(reader.path.to_owned(), reader.position + length);
+    }
 }
 
 /// Replays the replica of `__transaction_state` in `directory`, whose broker may be running.

@@ -3,6 +3,11 @@
 //! A coordinator before Kafka 3.4.1 stops loading a partition at the first record that it does not know, and
 //! then serves the partition as if it had no offsets or transactions. Clients get no error.
 //!
+//! A later one skips the records of consumer, share and streams groups, but never writes their tombstones. They would
+//! survive until the next migration, conflict with newer records, and keep Kafka 4 from loading the partition. A
+//! conversion therefore removes them for every release. It also empties `__share_group_state`, whose epochs would
+//! fence a share group that is created again.
+//!
 //! | module | purpose |
 //! |---|---|
 //! | `schemas` | the keys and values |
@@ -31,7 +36,7 @@ use std::path::Path;
 use std::time::Duration;
 
 pub(crate) use compression::unsupported_compression;
-pub(crate) use inspection::{inspect_replicas, read_transactions};
+pub(crate) use inspection::{ConvertedSegments, Inspection, inspect_replicas, read_transactions};
 use kraft_bridge_config::ConfigError;
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -41,6 +46,9 @@ use kraft_bridge_protocol::Timestamp;
 use self::segment::SegmentReader;
 use crate::{BrokerDirError, OFFSETS_TOPIC};
 
+/// The topic in which the share coordinator stores the progress of share groups.
+const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
 /// An internal topic in which a coordinator stores its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CoordinatorTopic {
@@ -48,6 +56,8 @@ pub(crate) enum CoordinatorTopic {
     Offsets,
     /// `__transaction_state`
     Transactions,
+    /// `__share_group_state`
+    ShareState,
 }
 
 impl CoordinatorTopic {
@@ -56,6 +66,7 @@ impl CoordinatorTopic {
         match name {
             OFFSETS_TOPIC => Some(CoordinatorTopic::Offsets),
             TRANSACTIONS_TOPIC => Some(CoordinatorTopic::Transactions),
+            SHARE_STATE_TOPIC => Some(CoordinatorTopic::ShareState),
             _ => None,
         }
     }
@@ -106,8 +117,7 @@ impl Conversion {
     }
 }
 
-/// Writes a stopped broker's segment to `out` with only records that the release reads, and returns whether
-/// the output differs from the segment.
+/// Writes a stopped broker's segment to `out` with only records that the release reads.
 ///
 /// Offsets do not change, but positions do, so the segment's `.index` and `.timeindex` become invalid. A torn
 /// tail is copied, and the broker's log recovery truncates it. Only the last segment in its directory can have
@@ -122,17 +132,14 @@ pub(crate) fn convert_segment(
     segment: &Path,
     conversion: &Conversion,
     out: &mut dyn Write,
-) -> Result<bool, BrokerDirError> {
+) -> Result<(), BrokerDirError> {
     let write_failed = |error| BrokerDirError::WriteCopy(segment.to_owned(), error);
     let mut reader = SegmentReader::open(segment, segment::may_be_torn(segment)?)?;
-    let mut is_changed = false;
     while reader.advance()? {
         let converted = batches::convert(topic, reader.batch(), conversion)
             .map_err(|error| BrokerDirError::Convert(reader.location(), conversion.release, error))?;
-        is_changed |= converted.is_some();
         out.write_all(converted.as_deref().unwrap_or(reader.batch()))
             .map_err(write_failed)?;
     }
-    reader.copy_tail(out).map_err(write_failed)?;
-    Ok(is_changed)
+    reader.copy_tail(out).map_err(write_failed)
 }

@@ -17,12 +17,12 @@ use crate::segments::SegmentFile;
 
 /// A cursor over the batches that a segment had when it was opened.
 pub(super) struct SegmentReader<'a> {
-    path: &'a Path,
+    pub(super) path: &'a Path,
     file: BufReader<Take<File>>,
     may_be_torn: bool,
     batch: Vec<u8>,
     /// Position of `batch` in the file.
-    position: u64,
+    pub(super) position: u64,
 }
 
 impl<'a> SegmentReader<'a> {

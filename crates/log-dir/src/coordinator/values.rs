@@ -61,19 +61,21 @@ pub(super) fn convert(
     }
     let versions = Versions::of(conversion.release);
     let key = &mut Reader::new(record.key.unwrap_or_default());
-    if topic == CoordinatorTopic::Transactions {
-        return match (i16::read(key, "record type")?, record.value) {
+    match topic {
+        CoordinatorTopic::Offsets => match (GroupRecord::read(key)?, record.value) {
+            (GroupRecord::OffsetCommit, Some(value)) => {
+                offset_commit(value, versions.offset_commit, conversion)
+            }
+            (GroupRecord::ClassicGroup, Some(value)) => group_metadata(value, versions.group_metadata),
+            (GroupRecord::OffsetCommit | GroupRecord::ClassicGroup, None) => Ok(Edit::Keep),
+            _ => Ok(Edit::Remove),
+        },
+        CoordinatorTopic::Transactions => match (i16::read(key, "record type")?, record.value) {
             (0, Some(value)) => transaction(value, versions.transaction),
             (0, None) => Ok(Edit::Keep),
             (other, _) => Err(RecordError::Unconvertible(format!("unknown record type {other}"))),
-        };
-    }
-    match (GroupRecord::read(key)?, record.value) {
-        (GroupRecord::OffsetCommit, Some(value)) => offset_commit(value, versions.offset_commit, conversion),
-        (GroupRecord::ClassicGroup, Some(value)) => group_metadata(value, versions.group_metadata),
-        (GroupRecord::OffsetCommit | GroupRecord::ClassicGroup, None) => Ok(Edit::Keep),
-        _ if conversion.release.needs_record_conversion() => Ok(Edit::Remove),
-        _ => Ok(Edit::Keep),
+        },
+        CoordinatorTopic::ShareState => Ok(Edit::Remove),
     }
 }
 

@@ -61,7 +61,7 @@ impl RevertPlan<'_> {
         for file in in_place().filter(|file| file.converted.is_some()) {
             let topic = coordinator_topic(&file.path)?;
             files.write_like(&file.temporary(), &file.path, &|out| {
-                convert_segment(topic, &file.path, &self.revert.conversion, out).map(drop)
+                convert_segment(topic, &file.path, &self.revert.conversion, out)
             })?;
         }
         let originals = in_place().map(|file| (file.path.clone(), file.aside.clone()));

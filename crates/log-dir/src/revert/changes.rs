@@ -1,29 +1,26 @@
 //! Lists the files of one log directory that a revert sets aside or converts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::{fs, io};
 
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
-use kraft_bridge_raft::storage::file_names::{
-    self, BOOTSTRAP_CHECKPOINT, METADATA_PARTITION, PARTITION_METADATA,
-};
+use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION, PARTITION_METADATA};
 
 use super::BrokerRevert;
 use super::journal::{RevertJournal, RevertRun, VERSION};
 use super::replicas::SortedReplicas;
 use super::state::{fingerprint, reverted_identity};
-use crate::coordinator::{CoordinatorTopic, convert_segment};
+use crate::coordinator::ConvertedSegments;
 use crate::journal::aside_name;
-use crate::scan::{LogDir, REMOTE_INDEX_CACHE, entries, file_names};
+use crate::scan::{LogDir, REMOTE_INDEX_CACHE, entries};
 use crate::segments::SegmentFile;
 use crate::{BrokerDirError, JOURNAL as PREPARE_JOURNAL};
 
 /// The journal of one directory while it is computed.
 pub(super) struct Changes<'a> {
-    revert: &'a BrokerRevert<'a>,
     directory: &'a LogDir,
     journal: RevertJournal,
     /// The names at the top level, including those that the journal adds.
@@ -32,19 +29,16 @@ pub(super) struct Changes<'a> {
 
 impl<'a> Changes<'a> {
     /// Computes the journal of a directory, and adds a blocker for files that cannot be moved.
-    ///
-    /// Unless `reads_segments`, every coordinator segment is assumed to change and to keep its size.
     pub(super) fn journal(
-        revert: &'a BrokerRevert<'a>,
+        revert: &BrokerRevert<'_>,
         run: &RevertRun,
         (directory, replicas): &(&'a LogDir, SortedReplicas<'a>),
-        reads_segments: bool,
+        converted: &ConvertedSegments,
         findings: &mut Vec<Finding>,
     ) -> Result<RevertJournal, BrokerDirError> {
         let original = directory.meta_properties.as_deref().unwrap_or_default();
         let identity = reverted_identity(revert, &directory.path, original);
         let mut changes = Changes {
-            revert,
             directory,
             taken: directory.files.clone(),
             journal: RevertJournal {
@@ -77,9 +71,10 @@ impl<'a> Changes<'a> {
             if !release.has_topic_ids() && replica.metadata.is_some() {
                 changes.set_aside(format!("{}/{PARTITION_METADATA}", replica.directory));
             }
-            let topic = CoordinatorTopic::from_name(&replica.name.topic);
-            if let Some(topic) = topic.filter(|_| release.needs_record_conversion()) {
-                changes.convert(topic, &replica.directory, reads_segments)?;
+            for segment in &replica.segments.files {
+                if let Some(&size) = converted.get(&segment.path) {
+                    changes.convert(&replica.directory, segment, size)?;
+                }
             }
             if changes.journal.set_aside.len() > count {
                 findings.extend(check_device(&directory.path, &replica.directory)?);
@@ -118,38 +113,13 @@ impl<'a> Changes<'a> {
         check_device(&self.directory.path, name)
     }
 
-    /// Adds the segments of a replica that change, including a `.swap` file that the broker would put in place.
-    fn convert(
-        &mut self,
-        topic: CoordinatorTopic,
-        replica: &str,
-        reads_segments: bool,
-    ) -> Result<(), BrokerDirError> {
-        let path = self.directory.path.join(replica);
-        let names = file_names(&path)?;
-        for segment in SegmentFile::list(&path, &names) {
-            let size = if reads_segments {
-                let mut size = ByteCount(0);
-                convert_segment(topic, &segment.path, &self.revert.conversion, &mut size)?.then_some(size.0)
-            } else {
-                let metadata = if_exists(fs::metadata(&segment.path));
-                metadata
-                    .map_err(FileError::at(&segment.path, "stat"))?
-                    .map(|it| it.len())
-            };
-            let Some(size) = size else {
-                continue;
-            };
-            let name = segment.path.file_name().unwrap_or_default().to_string_lossy();
-            self.journal.converted.insert(format!("{replica}/{name}"), size);
-            self.set_aside(format!("{replica}/{name}"));
-            // Positions change. The broker rebuilds missing indexes, but trusts those that it finds.
-            let indexes = file_names::indexes(segment.base_offset).into_iter();
-            for index in indexes.flat_map(|index| [format!("{index}.swap"), index]) {
-                if names.binary_search(&index).is_ok() {
-                    self.set_aside(format!("{replica}/{index}"));
-                }
-            }
+    /// Adds a segment that will have `size` bytes. It may be a `.swap` file that the broker would put in place.
+    fn convert(&mut self, replica: &str, segment: &SegmentFile, size: u64) -> Result<(), FileError> {
+        let name = segment.path.file_name().unwrap_or_default().to_string_lossy();
+        self.journal.converted.insert(format!("{replica}/{name}"), size);
+        self.set_aside(format!("{replica}/{name}"));
+        for index in segment.index_names()? {
+            self.set_aside(format!("{replica}/{index}"));
         }
         Ok(())
     }
@@ -166,18 +136,4 @@ fn check_device(log_dir: &Path, name: &str) -> Result<Option<Finding>, FileError
     let is_elsewhere = device(&path)?.is_some_and(|found| Some(found) != expected);
     let problem = "the directory is on another file system than its log directory";
     Ok(is_elsewhere.then(|| Code::RevertDirectoryNotMovable.at_file(&path, problem)))
-}
-
-/// A writer that only counts bytes.
-struct ByteCount(u64);
-
-impl io::Write for ByteCount {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 += bytes.len() as u64;
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
 }

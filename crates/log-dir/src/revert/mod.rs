@@ -7,7 +7,7 @@
 //! | `__cluster_metadata-0`, `bootstrap.checkpoint` and the journal of `prepare-broker` | set aside; a [`marker`] takes the place of the first |
 //! | `remote-log-index-cache`, before 3.6 | set aside |
 //! | `partition.metadata`, before 2.8 | set aside: these releases would not keep it up to date |
-//! | segments of the coordinators' topics, before 3.4.1 | converted; the originals and their indexes are set aside |
+//! | segments of the coordinators' topics with records that the release does not use | converted; the originals and their indexes are set aside |
 //! | `.kafka_cleanshutdown`, checkpoints, `-delete` directories, `.cleaned` and `.deleted` files | none |
 //!
 //! ```text

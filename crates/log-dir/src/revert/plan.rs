@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::PathBuf;
 
-use kraft_bridge_diagnostics::{Code, Finding, Severity, accept, count_blockers};
+use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
 use serde::Serialize;
 
 use super::changes::Changes;
@@ -11,7 +11,7 @@ use super::journal::{RevertJournal, RevertRun};
 use super::replicas::{self, SortedReplicas};
 use super::state::{self, DirectoryState, Stage};
 use super::{BrokerRevert, identity, metadata_log, space};
-use crate::coordinator::{CoordinatorTopic, inspect_replicas, unsupported_compression};
+use crate::coordinator::{CoordinatorTopic, Inspection, inspect_replicas, unsupported_compression};
 use crate::{BrokerDirError, LogDir};
 
 /// The revert of one broker's log directories.
@@ -35,9 +35,9 @@ pub struct DirectorySummary {
     pub removed_directories: Vec<String>,
     /// The number of files that are set aside, including the originals of converted segments.
     pub files_set_aside: usize,
-    /// An upper bound if the broker is running or there are blockers.
+    /// The number of segments that are converted.
     pub converted_segments: usize,
-    /// The size of the converted segments; an estimate in the same cases.
+    /// The size of the converted segments.
     pub converted_bytes: u64,
 }
 
@@ -150,10 +150,8 @@ impl<'a> RevertPlan<'a> {
             .collect();
         replicas::compare(revert, &sorted, &mut self.findings);
         let is_running = sorted.iter().any(|(directory, _)| directory.in_use);
-        self.findings.extend(inspect(revert, &sorted, is_running)?);
-        accept(&mut self.findings, revert.accepted);
-        // A blocker may be about a record that cannot be converted.
-        let reads_segments = !is_running && self.findings.iter().all(|it| it.severity != Severity::Blocker);
+        let Inspection { findings, converted } = inspect(revert, &sorted, is_running)?;
+        self.findings.extend(findings);
         let run = self.run(
             sorted
                 .iter()
@@ -165,7 +163,7 @@ impl<'a> RevertPlan<'a> {
                 revert,
                 &run,
                 replicas,
-                reads_segments,
+                &converted,
                 &mut self.findings,
             )?);
         }
@@ -173,12 +171,12 @@ impl<'a> RevertPlan<'a> {
     }
 }
 
-/// Returns the findings about the records of the replicas that are kept.
+/// Reads the records of the replicas that are kept.
 fn inspect(
     revert: &BrokerRevert<'_>,
     directories: &[(&LogDir, SortedReplicas<'_>)],
     is_running: bool,
-) -> Result<Vec<Finding>, BrokerDirError> {
+) -> Result<Inspection, BrokerDirError> {
     let mut coordinators = Vec::new();
     let mut findings = Vec::new();
     for (directory, replicas) in directories {
@@ -190,6 +188,7 @@ fn inspect(
             findings.extend(unsupported_compression(&path, revert.release)?);
         }
     }
-    findings.extend(inspect_replicas(&coordinators, &revert.conversion, is_running)?);
-    Ok(findings)
+    let mut inspection = inspect_replicas(&coordinators, &revert.conversion, is_running)?;
+    inspection.findings.extend(findings);
+    Ok(inspection)
 }

@@ -69,8 +69,43 @@ fn each_release_gets_the_newest_versions_that_it_reads() {
         assert!(records(&offsets).iter().all(|(kind, _)| *kind <= 2), "{release}");
         assert_eq!(versions(&transactions), [(0, 0)], "{release}");
     }
-    for (topic, segment) in FIXTURES {
-        assert_eq!(replica(segment).convert(topic, "3.4.1").unwrap(), segment);
+}
+
+#[test]
+fn newer_release_loses_only_the_records_of_new_group_types() {
+    let (kept, removed): (Vec<_>, Vec<_>) = records(KAFKA_OFFSETS)
+        .into_iter()
+        .partition(|(kind, _)| *kind <= 2);
+    assert!(!removed.is_empty());
+    for release in ["3.4.1", "3.9"] {
+        let convert = |topic, segment| replica(segment).convert(topic, release).unwrap();
+
+        assert_eq!(records(&convert(Offsets, KAFKA_OFFSETS)), kept);
+        assert_eq!(convert(Transactions, KAFKA_TRANSACTIONS), KAFKA_TRANSACTIONS);
+    }
+}
+
+#[test]
+fn share_state_loses_its_records_and_keeps_its_batches() {
+    let segment = [0, 1].map(|kind| batch(key(kind, &["g"]), vec![0, 0])).concat();
+
+    let converted = replica(&segment).convert(ShareState, "3.9").unwrap();
+
+    assert_eq!((split(&converted).len(), records(&converted).len()), (2, 0));
+}
+
+#[test]
+fn inspection_predicts_the_changed_segments_and_their_sizes() {
+    let unchanged = batch(commit_key("g", 0), commit_value(1, NOW));
+    let replica = Replica::new(
+        "t-0",
+        &[&[&unchanged, KAFKA_OFFSETS, &unchanged].concat(), &unchanged],
+    );
+    for release in ["1.1", "3.9"] {
+        let inspection = inspect_replicas(&[(Offsets, replica.path.clone())], &to(release), false).unwrap();
+
+        let size = replica.convert(Offsets, release).unwrap().len() as u64;
+        assert_eq!(inspection.converted, [(replica.segment(0), size)].into());
     }
 }
 

@@ -57,21 +57,16 @@ fn transactional_producers_are_named() {
 }
 
 #[test]
-fn streams_group_is_reported_once_for_two_replicas() {
-    let replica = replica(
-        &[
-            batch(key(19, &["g", "m"]), member()),
-            batch(key(17, &["g"]), vec![0, 0]),
-        ]
-        .concat(),
-    );
-    let replicas = vec![(Offsets, replica.path.clone()); 2];
+fn streams_group_is_reported_with_its_clients() {
+    let segment = [
+        batch(key(19, &["g", "m"]), member()),
+        batch(key(17, &["g"]), vec![0, 0]),
+    ]
+    .concat();
 
-    let problems: Vec<String> = inspect_replicas(&replicas, &to("3.9"), true)
-        .unwrap()
-        .into_iter()
-        .map(|finding| finding.problem)
-        .collect();
+    let findings = replica(&segment).inspect(Offsets, "3.9").unwrap();
+
+    let problems = Vec::from_iter(findings.into_iter().map(|finding| finding.problem));
     assert_eq!(
         problems,
         ["the group uses group.protocol=streams; clients: app at host"]

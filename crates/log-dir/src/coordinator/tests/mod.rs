@@ -11,7 +11,7 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use tempfile::TempDir;
 
-use super::CoordinatorTopic::{Offsets, Transactions};
+use super::CoordinatorTopic::{Offsets, ShareState, Transactions};
 use super::schemas::*;
 use super::*;
 use crate::BrokerDirError;
@@ -61,13 +61,12 @@ impl Replica {
     /// Converts the first segment.
     fn convert(&self, topic: CoordinatorTopic, release: &str) -> Result<Vec<u8>, BrokerDirError> {
         let mut out = Vec::new();
-        let is_changed = convert_segment(topic, &self.segment(0), &to(release), &mut out)?;
-        assert_eq!(is_changed, out != fs::read(self.segment(0)).unwrap());
+        convert_segment(topic, &self.segment(0), &to(release), &mut out)?;
         Ok(out)
     }
 
     fn inspect(&self, topic: CoordinatorTopic, release: &str) -> Result<Vec<Finding>, BrokerDirError> {
-        inspect_replicas(&[(topic, self.path.clone())], &to(release), false)
+        Ok(inspect_replicas(&[(topic, self.path.clone())], &to(release), false)?.findings)
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_metadata::records::{PartitionRecord, TopicRecord};
-use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
+use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader, HEADER_LENGTH};
 use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use kraft_bridge_raft::storage::log_dir::partition_metadata;
 use tempfile::TempDir;
@@ -329,6 +329,27 @@ fn release_decides_which_files_change() {
         );
         assert_eq!(broker.read(SEGMENT) == commit(4, 1), keeps_records, "{release}");
         assert_eq!(broker.has("a/remote-log-index-cache"), keeps_cache, "{release}");
+    }
+}
+
+#[test]
+fn records_of_kafka_4_groups_are_set_aside_for_the_newest_release() {
+    let mut broker = Broker {
+        release: "3.9",
+        ..Broker::new()
+    };
+    broker.add_topic("__share_group_state", Uuid::from_u128(1_004), &[&[1]]);
+    broker.write_replica("a/__share_group_state-0", Uuid::from_u128(1_004));
+    let state = format!("a/__share_group_state-0/{FIRST}.log");
+    broker.write(&state, batch_with(2, 0, b"\0\0\0\x01g", b"\0\0"));
+    broker.write(SEGMENT, batch_with(2, 1, b"\0\x03\0\x01g", b"\0\0"));
+
+    broker.apply(&mut Disk).unwrap();
+
+    for segment in [SEGMENT, &state] {
+        assert_eq!(broker.read(segment).len(), HEADER_LENGTH, "{segment}");
+        let aside = format!("a/.kraft-bridge-aside.revert.{}", segment[2..].replace('/', "."));
+        assert!(broker.read(&aside).len() > HEADER_LENGTH);
     }
 }
 
