@@ -1,15 +1,17 @@
 //! The last output of `apply`: how the run ended, and the commands that follow.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_log_dir::coordinator::STOPPED_GROUPS;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_observe::journal;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
 use kraft_bridge_plan::{Method, Node, Plan, quoted};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::exact_span;
+use kraft_bridge_protocol::text::{exact_span, short_list};
 use kraft_bridge_site::Deliverables;
 use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
@@ -36,6 +38,9 @@ pub(super) struct Summary<'a> {
     /// True if clients have stopped, which pauses a migration.
     #[serde(rename = "hasStoppedClients", skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_stopped_clients: bool,
+    /// The groups that cannot consume after a revert, because their blockers were accepted.
+    #[serde(rename = "stoppedGroups", skip_serializing_if = "BTreeSet::is_empty")]
+    stopped_groups: BTreeSet<String>,
     /// The nodes whose files in the plan are not known to equal what they run, once a run has reached its goal.
     #[serde(rename = "nodesWithOtherFiles", skip_serializing_if = "Vec::is_empty")]
     pub(super) other_files: Vec<NodeId>,
@@ -71,8 +76,20 @@ impl<'a> Summary<'a> {
             other_files: Vec::new(),
             deliverables: None,
             has_stopped_clients: false,
+            stopped_groups: BTreeSet::new(),
             report,
         })
+    }
+
+    /// Notes the groups that a completed revert has stopped, according to its `findings`.
+    pub(super) fn add_stopped_groups(&mut self, findings: &[Finding]) {
+        if matches!(self.ending, Ending::Reverted { .. }) {
+            let stopped = findings
+                .iter()
+                .filter(|finding| STOPPED_GROUPS.contains(&finding.code));
+            let groups = stopped.filter_map(|finding| finding.path.strip_prefix("group/"));
+            self.stopped_groups.extend(groups.map(str::to_owned));
+        }
     }
 
     /// Returns true if the run has reached its goal. A rollback does that even after a loss, which is no success.
@@ -137,7 +154,20 @@ impl<'a> Summary<'a> {
         let units =
             "if your configuration management has the units of the migration, take them from the hosts again";
         let next = [management, services.to_owned()].into_iter();
-        Diagnostic::ok(format!("the cluster runs Kafka {release} in ZooKeeper mode"))
+        let result = format!("the cluster runs Kafka {release} in ZooKeeper mode");
+        let headline = if self.stopped_groups.is_empty() {
+            Diagnostic::ok(result)
+        } else {
+            let groups = short_list(&self.stopped_groups);
+            Diagnostic::warning(format!(
+                "{result}, but it rejects the clients of these groups: {groups}"
+            ))
+            .line(
+                "next",
+                "change those clients as the accepted findings above describe",
+            )
+        };
+        headline
             .lines("next", next.filter(|_| self.deliverables.is_none()))
             .lines("next", hosts.map(|_| units))
             .line("kept", aside)

@@ -160,14 +160,22 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
 
     "Revert: groups and transactions", REVERT:
 
+    RevertGroupRunning = "revert-group-running", Blocker(ByCode),
+        summary: "running clients use the consumer or the streams rebalance protocol, which ZooKeeper mode lacks",
+        impact: "they stop consuming, and cannot join their group again. Its committed offsets are kept",
+        fix: "restart these clients with group.protocol=classic, or stop them; for Kafka Streams, stop all \
+            instances first. A client that has not left its group is listed until its session times out. If the \
+            brokers are already stopped, change the clients and accept this blocker";
     RevertGroupProtocol = "revert-group-protocol", Warning,
-        summary: "a group uses the consumer or the streams rebalance protocol, which ZooKeeper mode lacks",
+        summary: "a group has used the consumer or the streams rebalance protocol, which ZooKeeper mode lacks",
         impact: "its committed offsets are kept, but clients that use this protocol cannot join it",
-        fix: "set group.protocol=classic in the group's clients";
-    RevertStaticMembers = "revert-static-members", Warning,
+        fix: "set group.protocol=classic in the group's clients before they start again";
+    RevertStaticMembers = "revert-static-members", Blocker(ByCode),
         summary: "a group has static members, which releases before 2.3 lack",
-        impact: "its committed offsets are kept, but these clients cannot join it",
-        fix: "remove group.instance.id from the group's clients, or revert to Kafka 2.3 or later";
+        impact: "they stop consuming, and cannot join their group again. Its committed offsets are kept",
+        fix: "restart these clients without group.instance.id, and wait until their earlier sessions have timed \
+            out. Or revert to Kafka 2.3 or later. If the brokers are already stopped, change the clients and \
+            accept this blocker";
     RevertShareGroup = "revert-share-group", Blocker(ByCode),
         summary: "ZooKeeper mode has no share groups",
         impact: "the group's progress is lost, and its clients cannot consume",

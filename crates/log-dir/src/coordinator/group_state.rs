@@ -9,7 +9,10 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_protocol::wire::Reader;
 
 use super::Conversion;
-use super::schemas::{GroupMetadataValue, GroupRecord, GroupType, decode, key_string, member_client};
+use super::schemas::{
+    GroupMetadataValue, GroupRecord, GroupType, decode, is_classic_member, is_closed_member, key_string,
+    member_client,
+};
 use super::values::Versions;
 use crate::groups::{Commit, GroupReplay};
 use crate::records::{Record, RecordError};
@@ -41,10 +44,19 @@ struct ClassicGroup {
 #[derive(Debug)]
 struct ModernGroup {
     kind: GroupType,
-    /// The client of each member id.
-    members: BTreeMap<String, String>,
+    /// The members by id.
+    members: BTreeMap<String, Member>,
     /// Time of the last change of the members or the group epoch.
     changed_at: Timestamp,
+}
+
+#[derive(Debug, Default)]
+struct Member {
+    client: String,
+    /// True if the client uses the classic protocol, and can therefore join the group after the revert.
+    is_classic: bool,
+    /// True for a static member that has closed.
+    is_closed: bool,
 }
 
 impl GroupState {
@@ -67,7 +79,15 @@ impl GroupState {
                 let (group, member) = (key_string(key)?, key_string(key)?);
                 let name = member_client(kind, value)?
                     .map_or_else(|| member.clone(), |(id, host)| client(&id, &host));
-                self.touch(group, kind, time).members.insert(member, name);
+                let member = self.touch(group, kind, time).members.entry(member).or_default();
+                (member.client, member.is_classic) = (name, is_classic_member(kind, value));
+            }
+            (GroupRecord::MemberEpoch, Some(value)) => {
+                if let Some(group) = self.modern.get_mut(&key_string(key)?)
+                    && let Some(member) = group.members.get_mut(&key_string(key)?)
+                {
+                    member.is_closed = is_closed_member(value)?;
+                }
             }
             (GroupRecord::Member(_), None) => {
                 if let Some(group) = self.modern.get_mut(&key_string(key)?) {
@@ -78,12 +98,20 @@ impl GroupState {
             (GroupRecord::Unknown(record_type), Some(_)) => {
                 self.unknown_types.insert(record_type);
             }
-            (GroupRecord::OffsetCommit | GroupRecord::Detail | GroupRecord::Unknown(_), _) => {}
+            (
+                GroupRecord::OffsetCommit
+                | GroupRecord::MemberEpoch
+                | GroupRecord::Detail
+                | GroupRecord::Unknown(_),
+                _,
+            ) => {}
         }
         Ok(())
     }
 
     fn apply_classic(&mut self, id: String, value: Option<&[u8]>) -> Result<(), RecordError> {
+        // In Kafka 4, this record replaces a group of any type.
+        self.modern.remove(&id);
         let value = value.map(decode::<GroupMetadataValue>).transpose()?;
         let Some((_, value)) = value.filter(|(_, value)| !value.protocol_type.is_empty()) else {
             self.classic.remove(&id);
@@ -179,14 +207,23 @@ impl GroupState {
 
 impl ModernGroup {
     fn finding(&self, id: &str) -> Finding {
-        let (code, kind) = match self.kind {
-            GroupType::Consumer => (Code::RevertGroupProtocol, "group.protocol=consumer"),
-            GroupType::Streams => (Code::RevertGroupProtocol, "group.protocol=streams"),
-            GroupType::Share => (Code::RevertShareGroup, "the share protocol"),
+        let stopped = self
+            .members
+            .values()
+            .filter(|member| !member.is_classic && !member.is_closed);
+        let clients: BTreeSet<&String> = stopped.map(|member| &member.client).collect();
+        let code = match self.kind {
+            GroupType::Share => Code::RevertShareGroup,
+            _ if clients.is_empty() => Code::RevertGroupProtocol,
+            _ => Code::RevertGroupRunning,
         };
-        let clients: BTreeSet<&String> = self.members.values().collect();
+        let kind = match self.kind {
+            GroupType::Consumer => "group.protocol=consumer",
+            GroupType::Streams => "group.protocol=streams",
+            GroupType::Share => "the share protocol",
+        };
         let problem = match clients.len() {
-            0 => format!("the group uses {kind}, and has no members now"),
+            0 => format!("the group has used {kind}, but no such client is running now"),
             _ => format!("the group uses {kind}; clients: {}", short_list(clients)),
         };
         code.at(group_path(id), problem)

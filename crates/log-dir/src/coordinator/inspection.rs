@@ -29,27 +29,20 @@ pub(crate) struct Inspection {
     pub(crate) converted: ConvertedSegments,
 }
 
-/// Reads every record of one broker's `replicas`, and converts it without writing the result. `is_live` is true if
+/// Reads every record of the replica in `directory`, and converts it without writing the result. `is_live` is true if
 /// the broker may be running.
 ///
 /// # Errors
 ///
 /// Fails if a segment is unreadable or corrupt.
-pub(crate) fn inspect_replicas(
-    replicas: &[(CoordinatorTopic, PathBuf)],
+pub(crate) fn inspect_replica(
+    topic: CoordinatorTopic,
+    directory: &Path,
     conversion: &Conversion,
     is_live: bool,
 ) -> Result<Inspection, BrokerDirError> {
     let attempts = if is_live { LIVE_ATTEMPTS } else { 1 };
-    let mut all = Inspection::default();
-    for (topic, directory) in replicas {
-        let replica = retry(attempts, directory, || inspect(*topic, directory, conversion))?;
-        all.findings.extend(replica.findings);
-        all.converted.extend(replica.converted);
-    }
-    all.findings
-        .sort_by_cached_key(|finding| (finding.path.clone(), finding.code));
-    Ok(all)
+    retry(attempts, directory, || inspect(topic, directory, conversion))
 }
 
 fn inspect(
@@ -89,6 +82,7 @@ fn inspect(
             format!("{batches} cannot be converted for Kafka {release}, starting with {first}"),
         )
     }));
+    findings.sort_by_cached_key(|finding| (finding.path.clone(), finding.code));
     Ok(Inspection { findings, converted })
 }
 

@@ -36,8 +36,9 @@ use std::path::Path;
 use std::time::Duration;
 
 pub(crate) use compression::unsupported_compression;
-pub(crate) use inspection::{ConvertedSegments, Inspection, inspect_replicas, read_transactions};
+pub(crate) use inspection::{ConvertedSegments, Inspection, inspect_replica, read_transactions};
 use kraft_bridge_config::ConfigError;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -48,6 +49,13 @@ use crate::{BrokerDirError, OFFSETS_TOPIC};
 
 /// The topic in which the share coordinator stores the progress of share groups.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
+/// The blockers about groups whose clients cannot consume after a revert.
+pub const STOPPED_GROUPS: [Code; 3] = [
+    Code::RevertGroupRunning,
+    Code::RevertShareGroup,
+    Code::RevertStaticMembers,
+];
 
 /// An internal topic in which a coordinator stores its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,7 +133,7 @@ impl Conversion {
 ///
 /// # Errors
 ///
-/// Fails if the segment is unreadable or corrupt, has a record that [`inspect_replicas`] reports as
+/// Fails if the segment is unreadable or corrupt, has a record that [`inspect_replica`] reports as
 /// unconvertible, or `out` fails. The output is then incomplete.
 pub(crate) fn convert_segment(
     topic: CoordinatorTopic,

@@ -5,12 +5,16 @@
 //!
 //! Source: the message schemas of `kafka-group-coordinator` and `kafka-transaction-coordinator` 4.4.0.
 
-use kraft_bridge_protocol::messages::{EncodeError, Message};
+use kraft_bridge_protocol::messages::{EncodeError, Message, UnknownTag};
 use kraft_bridge_protocol::wire::{Blob, Reader, Wire, WireError, WireFormat};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, messages};
 
 /// The value of a producer id field that is not set.
 pub(super) const NO_PRODUCER_ID: ProducerId = ProducerId(-1);
+/// The tag of the struct in a [`ConsumerMemberValue`] that is null unless the member uses the classic protocol.
+const CLASSIC_MEMBER_TAG: u32 = 0;
+/// The epoch of a static member that has closed, and keeps its assignment until its session times out.
+const CLOSED_MEMBER_EPOCH: i32 = -2;
 
 messages! {
     /// A committed offset.
@@ -63,6 +67,26 @@ messages! {
         assignment: Blob, since 0;
     }
 
+    /// A member of a consumer group.
+    ConsumerMemberValue (versions 0..=0, flexible since 0) {
+        /// `group.instance.id` of a static member.
+        instance_id: Option<String>, since 0;
+        /// `client.rack`
+        rack_id: Option<String>, since 0;
+        /// `client.id`
+        client_id: String, since 0;
+        /// Address of the client.
+        client_host: String, since 0;
+        /// Names of the subscribed topics.
+        topic_names: Vec<String>, since 0;
+        /// Pattern of the subscribed topics.
+        topic_regex: Option<String>, since 0;
+        /// Rebalance timeout in milliseconds.
+        rebalance_timeout: i32, since 0;
+        /// `group.remote.assignor`
+        server_assignor: Option<String>, since 0;
+    }
+
     /// The state of a transactional id.
     TransactionLogValue (versions 0..=1, flexible since 1) {
         /// Current producer id.
@@ -113,7 +137,9 @@ pub(super) enum GroupRecord {
     Epoch(GroupType),
     /// A member. The key continues with the member id.
     Member(GroupType),
-    /// Assignments, subscriptions and other details of a [`GroupType`].
+    /// The epoch and the current assignment of a member. The key continues with the member id.
+    MemberEpoch,
+    /// Target assignments, subscriptions and other details of a [`GroupType`].
     Detail,
     /// A type that is newer than Kafka 4.4.
     Unknown(i16),
@@ -131,7 +157,8 @@ impl GroupRecord {
             11 => GroupRecord::Epoch(GroupType::Share),
             17 => GroupRecord::Epoch(GroupType::Streams),
             19 => GroupRecord::Member(GroupType::Streams),
-            4 | 6..=9 | 12..=16 | 18 | 20..=23 => GroupRecord::Detail,
+            8 | 14 | 22 => GroupRecord::MemberEpoch,
+            4 | 6 | 7 | 9 | 12 | 13 | 15 | 16 | 18 | 20 | 21 | 23 => GroupRecord::Detail,
             other => GroupRecord::Unknown(other),
         })
     }
@@ -175,4 +202,20 @@ pub(super) fn member_client(group: GroupType, value: &[u8]) -> Result<Option<(St
         String::read(value, "client id")?,
         String::read(value, "client host")?,
     )))
+}
+
+/// Returns true if the value of a [`GroupRecord::Member`] shows the classic protocol. A consumer group has such
+/// members while its clients change their protocol.
+pub(super) fn is_classic_member(group: GroupType, value: &[u8]) -> bool {
+    // Kafka also writes the tag for null. A struct that is present starts with 1.
+    let is_present = |field: &UnknownTag| field.tag == CLASSIC_MEMBER_TAG && field.bytes.0.starts_with(&[1]);
+    group == GroupType::Consumer
+        && decode::<ConsumerMemberValue>(value)
+            .is_ok_and(|(_, member)| member.unknown_tags.iter().any(is_present))
+}
+
+/// Returns true if the value of a [`GroupRecord::MemberEpoch`] shows a static member that has closed.
+pub(super) fn is_closed_member(value: &[u8]) -> Result<bool, WireError> {
+    let value = &mut Reader::new(value);
+    Ok(i16::read(value, "value version")? == 0 && i32::read(value, "member epoch")? == CLOSED_MEMBER_EPOCH)
 }

@@ -11,8 +11,10 @@ use super::journal::{RevertJournal, RevertRun};
 use super::replicas::{self, SortedReplicas};
 use super::state::{self, DirectoryState, Stage};
 use super::{BrokerRevert, identity, metadata_log, space};
-use crate::coordinator::{CoordinatorTopic, Inspection, inspect_replicas, unsupported_compression};
-use crate::{BrokerDirError, LogDir};
+use crate::coordinator::{
+    CoordinatorTopic, Inspection, STOPPED_GROUPS, inspect_replica, unsupported_compression,
+};
+use crate::{BrokerDirError, LogDir, ReplicaName};
 
 /// The revert of one broker's log directories.
 pub struct RevertPlan<'a> {
@@ -177,18 +179,32 @@ fn inspect(
     directories: &[(&LogDir, SortedReplicas<'_>)],
     is_running: bool,
 ) -> Result<Inspection, BrokerDirError> {
-    let mut coordinators = Vec::new();
-    let mut findings = Vec::new();
+    let mut all = Inspection::default();
     for (directory, replicas) in directories {
         for replica in &replicas.kept {
             let path = directory.path.join(&replica.directory);
-            if let Some(topic) = CoordinatorTopic::from_name(&replica.name.topic) {
-                coordinators.push((topic, path.clone()));
+            all.findings
+                .extend(unsupported_compression(&path, revert.release)?);
+            let Some(topic) = CoordinatorTopic::from_name(&replica.name.topic) else {
+                continue;
+            };
+            let mut found = inspect_replica(topic, &path, &revert.conversion, is_running)?;
+            if !is_in_sync(revert, &replica.name) {
+                // The members may have left since, and no change to the clients would resolve the blocker.
+                found
+                    .findings
+                    .retain(|finding| !STOPPED_GROUPS.contains(&finding.code));
             }
-            findings.extend(unsupported_compression(&path, revert.release)?);
+            all.findings.extend(found.findings);
+            all.converted.extend(found.converted);
         }
     }
-    let mut inspection = inspect_replicas(&coordinators, &revert.conversion, is_running)?;
-    inspection.findings.extend(findings);
-    Ok(inspection)
+    Ok(all)
+}
+
+/// Returns true if the broker's replica has all committed records.
+fn is_in_sync(revert: &BrokerRevert<'_>, replica: &ReplicaName) -> bool {
+    let topic = revert.image.topics.get(&replica.topic);
+    let partition = topic.and_then(|topic| topic.partitions.get(&replica.partition));
+    partition.is_some_and(|partition| partition.is_leader_candidate(revert.node.id))
 }

@@ -102,7 +102,7 @@ fn inspection_predicts_the_changed_segments_and_their_sizes() {
         &[&[&unchanged, KAFKA_OFFSETS, &unchanged].concat(), &unchanged],
     );
     for release in ["1.1", "3.9"] {
-        let inspection = inspect_replicas(&[(Offsets, replica.path.clone())], &to(release), false).unwrap();
+        let inspection = inspect_replica(Offsets, &replica.path, &to(release), false).unwrap();
 
         let size = replica.convert(Offsets, release).unwrap().len() as u64;
         assert_eq!(inspection.converted, [(replica.segment(0), size)].into());

@@ -1,7 +1,9 @@
-//! Tests of [`inspect_replicas`] and [`unsupported_compression`].
+//! Tests of [`inspect_replica`] and [`unsupported_compression`].
 
-use kraft_bridge_diagnostics::{Code, Severity};
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_protocol::ProducerId;
+use kraft_bridge_protocol::messages::UnknownTag;
+use kraft_bridge_protocol::wire::Blob;
 
 use super::*;
 
@@ -16,15 +18,40 @@ fn member() -> Vec<u8> {
 }
 
 #[test]
-fn only_share_groups_block_the_revert() {
+fn running_groups_block_the_revert() {
     let findings = replica(KAFKA_OFFSETS).inspect(Offsets, "2.2").unwrap();
-    let severities: Vec<_> = findings.iter().map(|it| (it.code, it.severity)).collect();
-    for expected in [
-        (Code::RevertStaticMembers, Severity::Warning),
-        (Code::RevertGroupProtocol, Severity::Warning),
-        (Code::RevertShareGroup, Severity::Blocker),
+    let severities = Vec::from_iter(findings.iter().map(|finding| finding.severity));
+    assert_eq!(severities, [Severity::Blocker; 3]);
+}
+
+#[test]
+fn group_is_running_only_with_a_member_that_the_revert_stops() {
+    let member = |unknown_tags| {
+        let value = ConsumerMemberValue {
+            unknown_tags,
+            ..ConsumerMemberValue::default()
+        };
+        batch(key(5, &["g", "m"]), encode(&value, 0).unwrap())
+    };
+    let classic_tag = UnknownTag {
+        tag: 0,
+        bytes: Blob(vec![1]),
+    };
+    let epoch = |epoch: i32| batch(key(8, &["g", "m"]), [&[0, 0][..], &epoch.to_be_bytes()].concat());
+    let classic_group = batch(key(2, &["g"]), encode(&GroupMetadataValue::default(), 3).unwrap());
+    let (running, idle) = (vec!["revert-group-running"], vec!["revert-group-protocol"]);
+    for (case, batches, expected) in [
+        ("running", vec![member(vec![]), epoch(1)], &running),
+        ("closed static member", vec![member(vec![]), epoch(-2)], &idle),
+        ("restarted", vec![member(vec![]), epoch(-2), epoch(1)], &running),
+        ("classic member", vec![member(vec![classic_tag]), epoch(1)], &idle),
+        (
+            "classic group since",
+            vec![member(vec![]), classic_group],
+            &vec![],
+        ),
     ] {
-        assert!(severities.contains(&expected), "{severities:?}");
+        assert_eq!(&codes(Offsets, &batches, "3.9"), expected, "{case}");
     }
 }
 
@@ -39,7 +66,7 @@ fn groups_of_kafka_are_reported_with_their_clients() {
     };
     let expected = [
         "revert-static-members group/classic static members: classic-client at 127.0.0.1",
-        "revert-group-protocol group/modern the group uses group.protocol=consumer; clients: modern-client at 127.0.0.1",
+        "revert-group-running group/modern the group uses group.protocol=consumer; clients: modern-client at 127.0.0.1",
         "revert-share-group group/queue the group uses the share protocol; clients: queue-client at 127.0.0.1",
     ];
 

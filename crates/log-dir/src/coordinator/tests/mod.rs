@@ -66,7 +66,7 @@ impl Replica {
     }
 
     fn inspect(&self, topic: CoordinatorTopic, release: &str) -> Result<Vec<Finding>, BrokerDirError> {
-        Ok(inspect_replicas(&[(topic, self.path.clone())], &to(release), false)?.findings)
+        Ok(inspect_replica(topic, &self.path, &to(release), false)?.findings)
     }
 }
 

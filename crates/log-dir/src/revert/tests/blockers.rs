@@ -31,6 +31,25 @@ fn live_cluster_permits_only_a_dry_run() {
 }
 
 #[test]
+fn member_blocks_unless_the_replica_is_out_of_sync() {
+    let mut broker = Broker::new();
+    let (key, value) = (b"\0\x05\0\x01g\0\x01m", b"\0\0\0\0\x04app\x06/host");
+    broker.write(SEGMENT, batch_with(2, 1, key, value));
+    assert_eq!(broker.blockers(), ["revert-group-running"]);
+
+    let partition = PartitionRecord {
+        topic_id: OFFSETS,
+        partition_id: PartitionId(0),
+        replicas: [1, 2].map(NodeId).into_iter().collect(),
+        isr: [NodeId(2)].into_iter().collect(),
+        leader_epoch: LeaderEpoch(5),
+        ..PartitionRecord::default()
+    };
+    broker.image.replay(partition.into()).unwrap();
+    assert_eq!(broker.blockers(), NONE);
+}
+
+#[test]
 fn unusable_directory_blocks() {
     for (file, content, code) in [
         (
