@@ -9,6 +9,7 @@ use kraft_bridge_log_dir::SegmentSamples;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_node::prepare_broker::{FormatCheck, PrepareMode, prepare_broker, undo_prepare};
 use kraft_bridge_observe::source::Source;
+use kraft_bridge_plan::Method;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
@@ -81,6 +82,11 @@ impl PrepareBroker {
             &source,
             self.release_version,
             &self.accept,
+            if self.online {
+                Method::Online
+            } else {
+                Method::Offline
+            },
             mode,
             formats,
         )?;

@@ -67,9 +67,9 @@ pub enum BrokerDirError {
          directory, and let the broker replicate it again in KRaft mode"
     )]
     CorruptBatch(String, RecordError),
-    /// The batch of `__transaction_state` at this location cannot be decoded.
+    /// The batch of a coordinator's topic at this location cannot be decoded.
     #[error("{0}: {1}")]
-    Transactions(String, #[source] RecordError),
+    Records(String, #[source] RecordError),
     /// The batch at this location cannot be converted.
     #[error("cannot convert {0} for Kafka {1}: {2}")]
     Convert(String, ZkRelease, #[source] RecordError),

@@ -14,6 +14,7 @@
 //! | `.kafka_cleanshutdown` | empty, or broker epoch −1 | unchanged: with another epoch the broker loses its ELR membership (KIP-966) |
 //! | `<topic>-<n>/leader-epoch-checkpoint` | with old message formats, epochs that differ between replicas | absent for those replicas |
 //! | `<topic>-<n>.<id>-stray` | absent | absent: restored if the broker was started unprepared |
+//! | records of consumer, share and streams groups | left by a revert of version 0.3.0 | absent: [`coordinator::Leftovers`] removes them |
 //! | `__cluster_metadata-0` | absent | absent: an existing one is left over from an earlier attempt |
 //!
 //! Only `scan` and `apply` access files; `plan` and `undo` work on the scan results. Each step is atomic, and

@@ -3,7 +3,7 @@
 //! Reading them takes one disk access per segment. An offline migration therefore does it while the broker still
 //! runs, and during the outage reads only the files that have changed. No log end offset depends on a sample.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::ops::Not;
@@ -31,6 +31,9 @@ pub struct SegmentSamples {
     segments: BTreeMap<Fingerprint, Sample>,
     /// The replays of `__consumer_offsets`, by the name of the replica's directory.
     groups: BTreeMap<String, GroupLog>,
+    /// The replicas that have no [`Leftovers`](crate::coordinator::Leftovers). A broker in ZooKeeper mode adds none.
+    #[serde(default)]
+    pub(super) without_leftovers: BTreeSet<PathBuf>,
 }
 
 /// Summary of the start of a segment.

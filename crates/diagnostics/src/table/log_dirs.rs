@@ -224,4 +224,20 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "for each group that will not commit in the new cluster before then, commit its offsets again \
             as soon as the brokers are up: `kafka-consumer-groups.sh --bootstrap-server HOST:PORT \
             --reset-offsets --to-current --all-topics --group GROUP --execute`";
+    GroupLeftovers = "group-leftovers", Blocker(ByCode),
+        summary: "an earlier revert has left records of a consumer, share or streams group",
+        impact: "once the group uses one of these protocols again, Kafka 4 can fail to load its partition of \
+            __consumer_offsets. All groups of that partition are then down",
+        fix: "create a new plan with `--method offline`, which removes the records. Or accept this blocker, and \
+            never use these group ids with another protocol than classic",
+        note: "kraft-bridge 0.3.0 left these records in a revert to Kafka 3.4.1 or newer";
+    GroupLeftoversRemoved = "group-leftovers-removed", Warning,
+        summary: "an earlier revert has left records of a consumer, share or streams group",
+        impact: "the preparation of the broker removes them, and neither --undo nor a rollback restores them. \
+            Committed offsets are kept. The broker logs errors about missing index files, and rebuilds them";
+    GroupLeftoversNotChecked = "group-leftovers-not-checked", Warning,
+        summary: "a replica of a coordinator's topic could not be read",
+        impact: "records that an earlier revert has left were not searched in it",
+        fix: "if the cluster was ever reverted, resolve the error and repeat the check",
+        is_inconclusive: true;
 }}}

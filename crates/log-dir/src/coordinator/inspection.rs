@@ -16,7 +16,7 @@ use crate::segments::SegmentFile;
 use crate::{BrokerDirError, records};
 
 /// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
-const LIVE_ATTEMPTS: usize = 5;
+pub(super) const LIVE_ATTEMPTS: usize = 5;
 
 /// The segments that a conversion changes, each with its size in bytes afterwards, without a torn tail.
 pub(crate) type ConvertedSegments = BTreeMap<PathBuf, u64>;
@@ -106,13 +106,13 @@ pub(crate) fn read_transactions(directory: &Path) -> Result<TransactionState, Br
         let mut state = TransactionState::default();
         for_each_batch(directory, |reader| {
             records::for_each(reader.batch(), &mut |record| state.apply(record))
-                .map_err(|error| BrokerDirError::Transactions(reader.location(), error))
+                .map_err(|error| BrokerDirError::Records(reader.location(), error))
         })?;
         Ok(state)
     })
 }
 
-fn retry<T>(
+pub(super) fn retry<T>(
     attempts: usize,
     directory: &Path,
     read: impl Fn() -> Result<T, BrokerDirError>,
@@ -128,7 +128,7 @@ fn retry<T>(
     read()
 }
 
-fn for_each_batch(
+pub(super) fn for_each_batch(
     directory: &Path,
     mut visit: impl FnMut(&SegmentReader<'_>) -> Result<(), BrokerDirError>,
 ) -> Result<(), BrokerDirError> {

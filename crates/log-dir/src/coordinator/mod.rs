@@ -15,6 +15,7 @@
 //! | `batches` | the conversion of one batch |
 //! | `segment` | reading a segment, and telling a torn tail from corruption |
 //! | `inspection`, `group_state`, `transaction_state` | findings, from the latest record of each key |
+//! | `leftovers` | the records that an earlier revert has left, before a migration |
 //! | `compression` | codecs that a release lacks, in any topic |
 //!
 //! Source: KIP-915; KIP-848, KIP-932 and KIP-1071 for the types of group; KIP-890 and KIP-939 for transactions.
@@ -23,6 +24,7 @@ mod batches;
 mod compression;
 mod group_state;
 mod inspection;
+mod leftovers;
 pub(super) mod schemas;
 mod segment;
 #[cfg(test)]
@@ -44,6 +46,7 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::Timestamp;
 
+pub use self::leftovers::Leftovers;
 use self::segment::SegmentReader;
 use crate::{BrokerDirError, OFFSETS_TOPIC};
 

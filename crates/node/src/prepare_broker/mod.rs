@@ -10,6 +10,7 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
 use kraft_bridge_files::user::act_as_owner;
+use kraft_bridge_log_dir::coordinator::Leftovers;
 use kraft_bridge_log_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use kraft_bridge_log_dir::revert::marker;
 use kraft_bridge_log_dir::{
@@ -23,7 +24,7 @@ use kraft_bridge_migration::preflight::{deletion_markers, missing_cluster_id, pe
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_observe::report_time;
 use kraft_bridge_observe::source::{CapturedCluster, Source};
-use kraft_bridge_plan::check;
+use kraft_bridge_plan::{Method, check};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
@@ -45,7 +46,7 @@ pub enum PrepareMode {
     Apply,
 }
 
-/// The extent of the search for old message formats.
+/// The extent of the search for old message formats, and for the records that an earlier revert has left.
 #[derive(Debug)]
 pub enum FormatCheck<'a> {
     /// None, because the warnings were reported when the stopped broker was prepared.
@@ -133,6 +134,7 @@ pub fn prepare_broker(
     source: &Source,
     release: Option<Release>,
     accepted: &[Acceptance],
+    method: Method,
     mode: PrepareMode,
     formats: FormatCheck<'_>,
 ) -> anyhow::Result<PrepareOutput> {
@@ -159,30 +161,38 @@ pub fn prepare_broker(
     );
     let mut findings = Vec::from_iter(voter::read(&config, &mut directories)?);
     let policy = config.properties.get(LOG_CLEANUP_POLICY);
-    match formats {
-        FormatCheck::Skipped => {}
+    let mut new_samples = SegmentSamples::default();
+    let samples = match formats {
+        FormatCheck::Skipped => None,
         FormatCheck::Sampled(samples) => {
             samples.inspect(&mut directories)?;
             findings.extend(old_formats::findings(cluster, node.id, policy, &directories));
+            Some(samples)
         }
         FormatCheck::Strict => {
-            SegmentSamples::default().inspect(&mut directories)?;
+            new_samples.inspect(&mut directories)?;
             findings.extend(old_formats::strict_findings(
                 cluster,
                 node.id,
                 policy,
                 &mut directories,
             )?);
+            Some(&mut new_samples)
         }
-    }
+    };
+    let plan = PreparePlan::new(&expected, node, &directories).with_accepted(accepts);
+    // After a start in KRaft mode, such records belong to groups that exist.
+    let samples = samples.filter(|_| !plan.ran_in_kraft_mode);
+    let leftovers = samples
+        .map(|samples| Leftovers::find(&directories, samples))
+        .unwrap_or_default();
+    findings.extend(leftovers.findings(method == Method::Offline));
     let old_id = old.and_then(|old| old.broker_id);
     findings.extend(ownership::findings(&expected, node.id, old_id, &directories));
     findings.extend(config_findings);
     findings.extend(source_findings(captured));
     accept(&mut findings, accepted);
-    let plan = PreparePlan::new(&expected, node, &directories)
-        .with_accepted(accepts)
-        .with_findings(findings);
+    let plan = plan.with_findings(findings);
     let plan = if is_apply {
         phase.guard_apply(plan)
     } else {
@@ -192,7 +202,10 @@ pub fn prepare_broker(
     let applied = is_apply && !plan.is_blocked();
     let failed_check = mode == PrepareMode::Check && !plan.is_empty();
     if applied {
-        kraft_bridge_log_dir::apply(&plan, &directories, &mut Disk)
+        // The leftovers come first, so that a prepared broker has none.
+        leftovers
+            .remove(&mut Disk)
+            .and_then(|()| Ok(kraft_bridge_log_dir::apply(&plan, &directories, &mut Disk)?))
             .context("the broker is only partly prepared; run the command again to finish, or use --undo")?;
     }
     Ok(PrepareOutput {

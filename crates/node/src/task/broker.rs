@@ -140,6 +140,7 @@ impl Runner<'_> {
             &self.source(),
             release,
             accepted,
+            self.plan.manifest.method,
             mode,
             formats,
         )?;

@@ -2,6 +2,7 @@
 
 mod conversion;
 mod findings;
+mod leftovers;
 
 use std::fs;
 use std::path::PathBuf;
