@@ -21,7 +21,8 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 /// Show the phase, the brokers and the controllers.
 ///
 /// Prints the cluster id, the phase, each broker's host, version, mode and in-sync replicas, and the broker
-/// that is safe to restart next. With a plan, it also prints the progress of `apply` and the next command.
+/// that is safe to restart next. With a plan, it also prints the progress of `apply` and the next command,
+/// and warns about each group coordinator in KRaft mode that has failed to load its partition.
 ///
 /// With a kafka:// address, it also prints the same data as `kafka-metadata-quorum describe`, and warns about
 /// each controller that has left the quorum and is still registered. From Kafka 3.7 on, any one controller is

@@ -9,7 +9,8 @@ mod retired_controllers;
 
 use std::time::Duration;
 
-use kraft_bridge_health::Phase;
+use kraft_bridge_guard::data::coordinator_problems;
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, UNREACHABLE};
 use kraft_bridge_observe::journal;
@@ -95,6 +96,9 @@ impl Subject {
                     ignore_absent_controllers(&mut seen, &plan.manifest, &position);
                 }
                 seen.problems.extend(placement.definition_problem(plan));
+                if has_kraft_coordinators(&seen) {
+                    seen.problems.extend(coordinator_problems(plan));
+                }
                 let path = quoted(&plan.path);
                 let executor = ExecutorOptions::last_used(plan)?.arguments();
                 let mut progress = Progress::new(position, &path, &executor);
@@ -142,6 +146,12 @@ impl Subject {
             pause(delay(started, WAIT_INTERVAL).min(remaining));
         }
     }
+}
+
+/// Returns true if a live broker can have the group coordinator of KRaft mode.
+fn has_kraft_coordinators(seen: &Observation) -> bool {
+    let mut brokers = seen.health.iter().flat_map(|health| health.brokers.values());
+    brokers.any(|broker| broker.mode == BrokerMode::Kraft)
 }
 
 /// Treats a controller as down instead of unreachable before its container is created, and after it is removed.

@@ -104,15 +104,41 @@ pub(crate) fn locate<'a>(
     client: &'a mut BrokerClient,
     bootstrap: &[Endpoint],
 ) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
-    let (server, endpoints) = connect(client, bootstrap, &Baseline::default())?;
-    ensure!(!endpoints.is_empty(), "{server} has no metadata yet");
     let request = MetadataRequest {
         topics: None,
         ..Default::default()
     };
+    locate_with(client, bootstrap, &request)
+}
+
+/// Like [`locate`] for one topic, which has no partitions if it does not exist.
+pub(super) fn locate_topic<'a>(
+    client: &'a mut BrokerClient,
+    bootstrap: &[Endpoint],
+    topic: &str,
+) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
+    locate_with(client, bootstrap, &metadata_request(&[&topic.to_owned()]))
+}
+
+fn locate_with<'a>(
+    client: &'a mut BrokerClient,
+    bootstrap: &[Endpoint],
+    request: &MetadataRequest,
+) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
+    let (server, endpoints) = connect(client, bootstrap, &Baseline::default())?;
+    ensure!(!endpoints.is_empty(), "{server} has no metadata yet");
     let metadata = client
-        .send(server, &request)
+        .send(server, request)
         .map_err(|error| anyhow::anyhow!("{server} {error}"))?;
+    let is_denied = |topic: &MetadataResponseTopic| topic.error_code == ErrorCode::TopicAuthorizationFailed;
+    if let Some(name) = metadata
+        .topics
+        .iter()
+        .find(|topic| is_denied(topic))
+        .and_then(|topic| topic.name.as_ref())
+    {
+        bail!("{server} denies Describe on the topic {name}");
+    }
     let mut live = LiveCluster {
         brokers: endpoints.keys().copied().collect(),
         controller: metadata.controller_id,
@@ -174,16 +200,19 @@ fn metadata(
     server: &Endpoint,
     topics: &[&String],
 ) -> Result<MetadataResponse, ConnectionError> {
+    client.send(server, &metadata_request(topics))
+}
+
+fn metadata_request(topics: &[&String]) -> MetadataRequest {
     let topics = topics.iter().map(|&name| MetadataRequestTopic {
         name: Some(name.clone()),
         ..Default::default()
     });
-    let request = MetadataRequest {
+    MetadataRequest {
         topics: Some(topics.collect()),
         allow_auto_topic_creation: false,
         ..Default::default()
-    };
-    client.send(server, &request)
+    }
 }
 
 fn partitions(

@@ -14,13 +14,14 @@
 //! from the running brokers (`online`).
 //!
 //! `replicas` covers the offsets of the followers, `segments` the files of every replica, and `remote` tiered storage.
-//! `peers` reads a few batches from each replica and from another one.
+//! `peers` reads a few batches from each replica and from another one. `coordinators` finds those that have failed to load.
 //! `restart` compares one broker before and after a restart, and `judge` decides which differences stop a run. A run calls
 //! `check` around each restart, and `steps` for the whole cluster.
 
 pub(crate) mod baseline;
 mod check;
 mod compare;
+mod coordinators;
 pub(crate) mod fetch;
 mod followers;
 mod groups;
@@ -50,6 +51,7 @@ use anyhow::{Context, ensure};
 pub use baseline::{Baseline, PartitionBaseline};
 pub use check::{check_damage, check_log_starts, check_replicas, record_replicas, with_damage};
 use compare::Comparison;
+pub use coordinators::coordinator_problems;
 use itertools::Itertools;
 pub use judge::findings;
 use kraft_bridge_admin::BrokerClient;

@@ -19,7 +19,7 @@ use super::{DataChecker, LOAD_TIMEOUT, RETRY_INTERVAL};
 /// The number of times that requests are repeated after an error that is not known to be transient.
 const RETRIES: usize = 3;
 /// A group that only a principal with access to all of them can describe.
-const PROBE_GROUP: &str = "kraft-bridge-permission-probe";
+pub(super) const PROBE_GROUP: &str = "kraft-bridge-permission-probe";
 
 /// The offsets of a running cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
