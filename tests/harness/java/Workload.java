@@ -55,6 +55,8 @@ public class Workload {
                 case "commit-later" -> commitLater(properties, words.get(0), Path.of(words.get(1)));
                 // abort TOPIC: aborts a transaction with one record
                 case "abort" -> abort(properties, words.get(0));
+                // conflict GROUP: writes a consumer group's tombstone for a classic group, in the only partition of the offsets
+                case "conflict" -> conflict(properties, words.get(0));
                 // await-brokers COUNT: waits until exactly COUNT brokers are live
                 case "await-brokers" -> awaitBrokers(admin, Integer.parseInt(words.get(0)));
                 // authenticate: prints "accepted" or "rejected"
@@ -146,6 +148,14 @@ public class Workload {
         }
         // A graceful close would abort the transaction.
         producer.close(Duration.ZERO);
+    }
+
+    private static void conflict(Properties properties, String group) throws Exception {
+        // Brokers let only this client id write to an internal topic.
+        properties.put("client.id", "__admin_client");
+        try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
+            producer.send(new ProducerRecord<>("__consumer_offsets", 0, "\0\3\0" + (char) group.length() + group, null)).get();
+        }
     }
 
     private static void awaitBrokers(Admin admin, int count) throws Exception {

@@ -4,6 +4,7 @@
 //! `./test soak revert` covers the other releases, combined nodes, `--undo` and the online method.
 
 mod checks;
+mod groups;
 mod scenario;
 mod soak;
 mod workload;

@@ -11,6 +11,7 @@ mod busy;
 mod clients;
 pub mod config;
 mod frameworks;
+mod groups;
 mod hook;
 mod traffic;
 
@@ -22,6 +23,7 @@ pub use busy::Busy;
 pub use clients::{Clients, has_quota_api};
 pub use config::BrokerConfig;
 pub use frameworks::Frameworks;
+pub use groups::{Groups, Protocols};
 pub use hook::{Hook, write_script};
 pub use traffic::Traffic;
 
