@@ -31,18 +31,31 @@ pub fn record(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<V
 ///
 /// # Errors
 ///
-/// Fails if a record is invalid.
+/// Fails if a record is invalid or cannot be written.
 pub fn check(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
     let (before, clock) = (read_records(context.store(), brokers)?, Clock::start());
     loop {
         let after = connect(context, brokers, &before)?;
         let verdict = judge::verdict(context.expected, brokers, [&before, &after], wall());
-        let may_improve = verdict.is_blocked() && judge::has_failed_connection(&before, &after);
+        if !verdict.is_blocked() {
+            return context.complete(verdict, |context, _| mark_outdated(context.store(), before));
+        }
+        let may_improve = judge::has_failed_connection(&before, &after);
         if !may_improve || clock.elapsed() >= RETURN_TIMEOUT || (context.is_interrupted)() {
             return Ok(verdict);
         }
         pause(RETRY_INTERVAL);
     }
+}
+
+fn mark_outdated(store: Store<'_>, records: BTreeMap<NodeId, Listeners>) -> anyhow::Result<()> {
+    for (id, mut listeners) in records {
+        for listener in listeners.values_mut() {
+            listener.is_outdated = true;
+        }
+        store.listeners(id).write(&listeners)?;
+    }
+    Ok(())
 }
 
 /// Reads the record of those `brokers` that have one.

@@ -58,11 +58,16 @@ fn finding(
 ) -> Option<Finding> {
     let (key, address) = (format!("{name}/{id}"), &after.address);
     if let Some(change) = change(&before.handshake, &after.handshake, now) {
-        return Some(Code::ListenerChanged.at_key(
-            "listener",
-            &key,
-            format!("since the restart, {address} {change}"),
-        ));
+        // An operator may have replaced the key store since then, and the clients' trust stores with it.
+        let (code, since) = if before.is_outdated {
+            (
+                Code::ListenerNotChecked,
+                "the broker was already down; since an earlier restart",
+            )
+        } else {
+            (Code::ListenerChanged, "since the restart")
+        };
+        return Some(code.at_key("listener", &key, format!("{since}, {address} {change}")));
     }
     let problem = before
         .handshake
@@ -232,9 +237,30 @@ mod tests {
     }
 
     #[test]
+    fn record_of_an_earlier_restart_blocks_nothing() {
+        let listener = |certificate| {
+            let handshake = Handshake {
+                reach: Reach::Responded,
+                chain: chain(&[certificate, certificate]),
+                ..Handshake::default()
+            };
+            Listener::new("b1:9093".to_owned(), handshake)
+        };
+        for (is_outdated, code) in [(false, Code::ListenerChanged), (true, Code::ListenerNotChecked)] {
+            let before = Listener {
+                is_outdated,
+                ..listener("b1")
+            };
+            let finding = finding(NodeId(1), &"SSL".to_owned(), &before, &listener("b2"), NOW);
+            assert_eq!(finding.unwrap().code, code);
+        }
+    }
+
+    #[test]
     fn listener_is_checked_as_far_as_it_was_reached_before() {
         let code = |before, after| {
             let listener = |reach| Listener {
+                is_outdated: false,
                 address: "b1:9093".to_owned(),
                 handshake: Handshake {
                     reach,

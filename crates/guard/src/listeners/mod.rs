@@ -23,4 +23,17 @@ pub(crate) struct Listener {
     /// Its host and port.
     pub(crate) address: String,
     pub(crate) handshake: Handshake,
+    /// True once the restart after this recording has passed its check. If the broker then fails, no stop renews the record.
+    #[serde(default)]
+    is_outdated: bool,
+}
+
+impl Listener {
+    pub(crate) fn new(address: String, handshake: Handshake) -> Listener {
+        Listener {
+            address,
+            handshake,
+            is_outdated: false,
+        }
+    }
 }

@@ -37,7 +37,7 @@ pub(super) fn connect(
                             .await
                     }
                 };
-                (id, name, Listener { address, handshake })
+                (id, name, Listener::new(address, handshake))
             };
             attempts.spawn_on(attempt, runtime.handle());
         }

@@ -50,7 +50,7 @@ impl ListenerModel {
                 ..Handshake::default()
             };
             let address = format!("broker-{id}:9093");
-            (id, [("SSL".to_owned(), Listener { address, handshake })].into())
+            (id, [("SSL".to_owned(), Listener::new(address, handshake))].into())
         };
         brokers.iter().map(listeners).collect()
     }
