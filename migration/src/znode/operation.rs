@@ -29,6 +29,14 @@ pub enum ZnodeOp {
         /// The znode's path.
         path: String,
     },
+    /// Fails the transaction unless the znode has this data version.
+    #[display("check {path}")]
+    Check {
+        /// The znode's path.
+        path: String,
+        /// The expected version.
+        version: i32,
+    },
     /// Creates a persistent sequential znode, which notifies the brokers that watch its parent.
     #[display("notify {prefix}")]
     Notify {
@@ -63,16 +71,19 @@ impl ZnodeOp {
     /// Returns the znode's path, or the prefix of a sequential znode.
     pub fn path(&self) -> &str {
         match self {
-            ZnodeOp::Create { path, .. } | ZnodeOp::Set { path, .. } | ZnodeOp::Delete { path } => path,
+            ZnodeOp::Create { path, .. }
+            | ZnodeOp::Set { path, .. }
+            | ZnodeOp::Delete { path }
+            | ZnodeOp::Check { path, .. } => path,
             ZnodeOp::Notify { prefix, .. } => prefix,
         }
     }
 
-    /// Returns the data to write; empty for a deletion.
+    /// Returns the data to write; empty for a deletion or a check.
     pub fn data(&self) -> &[u8] {
         match self {
             ZnodeOp::Create { data, .. } | ZnodeOp::Set { data, .. } | ZnodeOp::Notify { data, .. } => data,
-            ZnodeOp::Delete { .. } => b"",
+            ZnodeOp::Delete { .. } | ZnodeOp::Check { .. } => b"",
         }
     }
 }

@@ -26,6 +26,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod to_blocker;
+mod versions;
 mod zk_cache;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,6 +6,7 @@ use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_protocol::OffsetAndEpoch;
 
 use super::background::BackgroundReader;
+use super::versions::Versions;
 use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::{Scope, ScopeTracker};
 use crate::legacy::password_encoder::PasswordEncoder;
@@ -31,6 +32,7 @@ struct CachedState {
     decoder: Decoder,
     /// Facts about the znode tree that the model does not contain.
     seen: SeenZnodes,
+    versions: Versions,
     /// Paths written since the last read started, one per write. That read may have stale data for them.
     written: Vec<String>,
 }
@@ -40,8 +42,9 @@ impl CachedState {
     fn apply(&mut self, txns: &[ZkTransaction]) {
         for operation in txns.iter().flatten() {
             self.seen.apply(operation);
+            self.versions.apply(operation);
             // The path of a notification is unknown, because ZooKeeper assigns its sequence number.
-            if !matches!(operation, ZnodeOp::Notify { .. }) {
+            if !matches!(operation, ZnodeOp::Notify { .. } | ZnodeOp::Check { .. }) {
                 self.written.push(operation.path().to_owned());
             }
             self.decoder.apply_write(operation);
@@ -108,13 +111,15 @@ impl<F: IncrementalCapture> ZkCache<F> {
             conflicts,
             seen: &mut seen,
         };
-        watcher.read(&mut recorder).await?;
+        let mut versions = Versions::default();
+        watcher.read(&mut versions.recording(&mut recorder)).await?;
         Ok(ZkCache {
             findings: decoder.findings(),
             background: BackgroundReader::new(watcher),
             state: CachedState {
                 decoder,
                 seen,
+                versions,
                 written: Vec::new(),
             },
             reread: BTreeSet::new(),
@@ -162,8 +167,9 @@ impl<F: IncrementalCapture> ZkCache<F> {
         txns: &[ZkTransaction],
         end: Option<OffsetAndEpoch>,
     ) -> Result<(), WriteError> {
+        let txns = self.state.versions.guard(txns);
         let on_written = &mut |txns: &[ZkTransaction]| self.state.apply(txns);
-        let mut remaining = txns;
+        let mut remaining = &*txns;
         while let Some(bulk) = BulkPrefix::find(remaining) {
             if let Some(watcher) = self.background.idle_watcher() {
                 let write = async |txns: &[ZkTransaction]| session.apply_with(txns, None, on_written).await;
@@ -191,7 +197,7 @@ impl<F: IncrementalCapture> ZkCache<F> {
         let written = self.state.written.iter().map(String::as_str).collect();
         let mut sink = ScopeTracker::new(&mut self.state.decoder, scopes);
         self.reread.append(&mut changes.remove(&written));
-        changes.deliver(&mut sink)?;
+        changes.deliver(&mut self.state.versions.recording(&mut sink))?;
         if let Some(findings) = self.state.decoder.changed_findings() {
             self.findings = findings;
         }

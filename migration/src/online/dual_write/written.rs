@@ -17,7 +17,7 @@ impl Decoder {
                 self.put_znode(path, data, version)
             }
             ZnodeOp::Delete { path } => self.deleted(path),
-            ZnodeOp::Notify { .. } => Ok(()),
+            ZnodeOp::Notify { .. } | ZnodeOp::Check { .. } => Ok(()),
         };
         result.expect("the decoder never fails");
     }

@@ -243,6 +243,7 @@ impl ZooKeeper {
                 self.change(&path, undo_log, change)
             }
             ZnodeOp::Delete { .. } => self.delete(&path, zxid, undo_log),
+            ZnodeOp::Check { version, .. } => self.check(&path, *version),
         }
     }
 

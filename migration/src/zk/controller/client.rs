@@ -99,6 +99,7 @@ impl EnsembleClient {
             ZnodeOp::Notify { .. } => CreateMode::PersistentSequential,
             ZnodeOp::Set { path, data } => return writer.add_set_data(path, data, None),
             ZnodeOp::Delete { path } => return writer.add_delete(path, None),
+            ZnodeOp::Check { path, version } => return writer.add_check_version(path, *version),
         };
         let path = operation.path();
         let options = mode.with_acls(acls(path, self.set_acl));

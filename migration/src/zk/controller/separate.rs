@@ -48,6 +48,7 @@ pub(super) async fn send_each(
             ZnodeOp::Notify { .. } => create(CreateMode::PersistentSequential),
             ZnodeOp::Set { .. } => boxed(client.set_data(path, data, None)),
             ZnodeOp::Delete { .. } => boxed(client.delete(path, None)),
+            ZnodeOp::Check { .. } => unreachable!("only dual write checks versions"),
         });
     }
     for (index, response) in (first_index..).zip(responses) {

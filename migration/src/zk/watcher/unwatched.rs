@@ -98,7 +98,8 @@ fn has_only_own_writes(before: &Stat, after: &Stat) -> bool {
 fn to_event(operation: &ZnodeOp) -> WatchEvent {
     let event = match operation {
         ZnodeOp::Create { .. } | ZnodeOp::Notify { .. } => EventType::NodeCreated,
-        ZnodeOp::Set { .. } => EventType::NodeDataChanged,
+        // A check precedes a write of the same znode, so its event causes no further read.
+        ZnodeOp::Set { .. } | ZnodeOp::Check { .. } => EventType::NodeDataChanged,
         ZnodeOp::Delete { .. } => EventType::NodeDeleted,
     };
     (event, operation.path().to_owned())

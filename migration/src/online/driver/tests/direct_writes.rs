@@ -98,6 +98,30 @@ fn new_leader_tells_a_direct_write_from_the_lag_of_zookeeper() {
 }
 
 #[test]
+fn change_that_the_controller_has_not_read_is_not_overwritten_silently() {
+    let (cluster, mut driver) = in_sync(&[]);
+    for round in 1..=2 {
+        let configs = cluster
+            .text(ORDERS)
+            .unwrap()
+            .replace(r#""retention"#, r#""segment.ms":"7","retention"#);
+        cluster
+            .zookeeper
+            .borrow_mut()
+            .multi(&[], &[ZnodeOp::set(ORDERS, configs)])
+            .unwrap();
+        cluster.set_retention("orders", &round.to_string());
+
+        // The next step writes, without a read before it.
+        poll_once(driver.advance(Some(Epoch(5))));
+
+        let record = settle(&cluster, &mut driver, 5);
+        assert_eq!(record.total, round);
+        assert!(commands(&record)[0].contains("segment.ms=7"));
+    }
+}
+
+#[test]
 fn partial_writes_are_no_direct_writes_and_count_none_twice() {
     for locked in [ORDERS, DIRECT_WRITES] {
         let (cluster, mut driver) = in_sync(&["a".to_owned()]);
