@@ -235,6 +235,10 @@ fn finalize(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
     }
     let status =
         MigrationStatus::for_finalize(Quorum::for_plan(plan)?.send(MigrationAction::Finalize, Some(token))?);
+    if status.state != MigrationPhase::PostMigration {
+        // The controller reads ZooKeeper once more, and rejects the token if it finds another change.
+        confirmation_token(plan, findings)?;
+    }
     ensure!(
         status.state == MigrationPhase::PostMigration,
         describe(&status.assessment.blockers)

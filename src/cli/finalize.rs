@@ -41,7 +41,7 @@ pub(crate) struct Finalize {
     #[command(flatten)]
     migration: MigrationArgs,
     /// For a QUORUM: the confirmation token, printed by this command without --apply. It changes after each
-    /// election.
+    /// election, and after a direct write to ZooKeeper.
     #[arg(long, value_name = "TOKEN", requires = "apply")]
     confirm: Option<String>,
     /// For a PLAN: do not ask for confirmation.
@@ -75,6 +75,10 @@ impl Finalize {
                 accept(&mut findings, accepted);
                 if apply && count_blockers(&findings) == 0 {
                     response = quorum.send(MigrationAction::Finalize, self.confirm)?;
+                    // The controller reads ZooKeeper once more, and rejects the token if it finds another change.
+                    findings.retain(|finding| finding.code != Code::DirectWrite);
+                    findings.extend(direct_writes(&response).findings());
+                    accept(&mut findings, accepted);
                 }
                 ActionOutput::for_finalize(response)
                     .with_findings(findings)

@@ -28,6 +28,8 @@ use crate::raft::RaftStatus;
 
 /// Time to wait for ZooKeeper to catch up before finalizing or rolling back.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time to wait for a new read of ZooKeeper before finalizing.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// This node's progress in the migration.
 #[derive(Clone, Debug, Default)]
@@ -119,6 +121,7 @@ impl MigrationApi {
         if let Some(progress) = &self.progress
             && self.phase() == MigrationPhase::Migration
         {
+            wait_for_read(progress).await;
             self.wait_for_sync(progress).await?;
         }
         let status = MigrationStatus::for_finalize(self.describe());
@@ -183,6 +186,11 @@ impl MigrationApi {
         let is_disconnected = needs_zookeeper && self.outage.is_ongoing();
         let message = "the active controller has no connection to ZooKeeper";
         let disconnected = is_disconnected.then(|| Blocker::new(BlockerCode::ZookeeperUnreachable, message));
+        let direct_writes = progress
+            .driver
+            .direct_writes
+            .as_ref()
+            .map_or(0, |record| record.total);
         let blockers = disconnected.into_iter().chain(progress.driver.blockers);
         OnlineMigrationResponse {
             phase,
@@ -198,7 +206,7 @@ impl MigrationApi {
                 .parity
                 .blocker()
                 .filter(|_| phase == MigrationPhase::Migration && migration_enabled),
-            confirmation_token: Some(confirmation::token(&self.cluster_id, epoch)),
+            confirmation_token: Some(confirmation::token(&self.cluster_id, epoch, direct_writes)),
             migration_enabled,
             is_shadowing: progress.driver.is_shadowing && !is_disconnected,
             live_zookeeper_brokers: progress.driver.live_brokers,
@@ -238,6 +246,26 @@ async fn wait_for_sync(
             BlockerCode::ZookeeperLagging,
             format!("ZooKeeper did not catch up with the log within {SYNC_TIMEOUT:?}"),
         )),
+    }
+}
+
+/// Waits until the driver has found the direct writes up to now. A large tree on ZooKeeper 3.5 is read too rarely for that,
+/// so a timeout is no error.
+async fn wait_for_read(progress: &watch::Receiver<MigrationTaskProgress>) {
+    let mut progress = progress.clone();
+    let reads = async {
+        // The first read may have begun earlier.
+        for _ in 0..2 {
+            let last = progress.borrow().driver.checked_at?;
+            let is_newer = |progress: &MigrationTaskProgress| progress.driver.checked_at != Some(last);
+            progress.wait_for(is_newer).await.ok()?;
+        }
+        Some(())
+    };
+    if timeout(READ_TIMEOUT, reads).await.is_err() {
+        tracing::warn!(
+            "Finalizing without a new read of ZooKeeper; `kraft-bridge verify` reports any late change"
+        );
     }
 }
 

@@ -81,6 +81,8 @@ pub struct MigrationProgress {
     /// The changes of other ZooKeeper clients that were reverted since the takeover; `None` if there are none, or if
     /// `written` is `None`.
     pub direct_writes: Option<DirectWrites>,
+    /// The monotonic time before which `direct_writes` is complete; `None` outside of dual write.
+    pub checked_at: Option<Duration>,
     /// Time to wait before the next step, unless a record is committed or the leader changes.
     pub poll_interval: Duration,
 }
@@ -143,6 +145,10 @@ impl<H: MigrationHost> MigrationDriver<H> {
                 .as_ref()
                 .and_then(LeadershipState::direct_writes)
                 .cloned(),
+            checked_at: self
+                .leadership
+                .as_ref()
+                .and_then(|leadership| leadership.checked_at),
             poll_interval,
         };
         self.last_step = Some(next);

@@ -119,6 +119,34 @@ fn repeat(migration: &Migration, printed: &str) {
     assert!(status.success(), "{printed}");
 }
 
+/// Finalizes as soon as a znode has changed, before the controller's next read.
+fn assert_last_moment_write_blocks(migration: &Migration) {
+    let plan = kraft_bridge_plan::Plan::load(&migration.cluster.dir.join("plan")).unwrap();
+    let finalize = format!(
+        "finalize kafka://{} --command-config {} --accept direct-write@/config/users/mallory",
+        plan.manifest.voters().values().join(","),
+        plan.controller_client().display()
+    );
+    let preview = migration.run(&finalize, 0);
+    let token = preview
+        .split("--confirm ")
+        .nth(1)
+        .unwrap()
+        .split('`')
+        .next()
+        .unwrap();
+    let late = r#"{"version":1,"config":{"retention.ms":"-1"}}"#;
+    migration
+        .cluster
+        .znodes
+        .set("/kafka/config/topics/audit", late)
+        .unwrap();
+
+    let rejected = migration.run(&format!("{finalize} --apply --confirm {token}"), 1);
+
+    assert_finding(&rejected, "error[direct-write]", "/config/topics/audit");
+}
+
 #[test]
 #[ignore = "soak test"]
 fn reverted_writes_block_finalization_until_they_are_repeated_or_accepted() {
@@ -163,6 +191,7 @@ fn reverted_writes_block_finalization_until_they_are_repeated_or_accepted() {
     let blocked = migration.run("finalize plan --apply --yes --hook ./hook", 1);
     assert_eq!(blocked.matches("error[direct-write]").count(), 1);
     assert_finding(&blocked, "error[direct-write]", "mallory");
+    assert_last_moment_write_blocks(&migration);
     migration.run(&format!("{APPLY} --yes --accept direct-write"), 0);
 
     let topics = migration.admin(Tool::Topics, "--describe");

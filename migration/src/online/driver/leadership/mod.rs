@@ -50,6 +50,8 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     pub(super) written: Option<OffsetAndEpoch>,
     /// Metadata that brokers may have received when this epoch, or the last release attempt, began.
     inherited: Arc<MetadataImage>,
+    /// The monotonic time at which the last read began whose changes have all been handled.
+    pub(super) checked_at: Option<Duration>,
     cache: Option<ZkCache<H::Watcher>>,
     phase: Phase<H::Ensemble>,
     shadow: ShadowCopies,
@@ -90,6 +92,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             epoch,
             written: None,
             inherited: committed(host),
+            checked_at: None,
             cache: None,
             phase: Phase::Unclaimed,
             shadow: ShadowCopies::default(),
@@ -169,6 +172,10 @@ impl<H: MigrationHost> LeadershipState<H> {
         };
         Scope::bound(&mut self.pending);
         let Err(error) = result else {
+            let is_read = self.cache.as_ref().is_some_and(|cache| !cache.is_busy());
+            if is_read && self.written.is_some() && self.pending.is_empty() {
+                self.checked_at = Some(self.refresh.last_started);
+            }
             return (result.unwrap_or_default(), None);
         };
         self.handle_error(&error).await;
