@@ -26,6 +26,10 @@ impl Driver<'_> {
         else {
             return;
         };
+        if self.is_dry_run && self.goal == Goal::Migrate {
+            // The check before the finalization reports them.
+            return;
+        }
         self.console
             .findings
             .replace(DIRECT_WRITES, migration.direct_writes.clone());

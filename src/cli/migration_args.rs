@@ -50,9 +50,11 @@ impl ActionOutput {
     /// Creates the output of `rollback`.
     pub(super) fn for_rollback(response: OnlineMigrationResponse) -> ActionOutput {
         let done = "the migration is rolled back: ZooKeeper is the source of truth";
+        let mut status = MigrationStatus::for_rollback(response);
+        status.assessment.findings = std::mem::take(&mut status.direct_writes);
         ActionOutput {
-            result: (response.phase == MigrationPhase::RolledBack).then_some(done),
-            status: MigrationStatus::for_rollback(response),
+            result: (status.state == MigrationPhase::RolledBack).then_some(done),
+            status,
             participle: "rolled back",
         }
     }
