@@ -66,7 +66,7 @@ fn introduction(plan: &Plan, path: &str) -> String {
 This is an {method} migration from Kafka {source_release} to {release}. `apply` performs the steps below, and waits at each gate.
 {executor}
 First [update your alerts](#metrics-that-change), and switch every tool that writes to ZooKeeper to `--bootstrap-server`.
-Once KRaft has the metadata, such a tool still reports success, but its changes have no effect.
+Once KRaft has the metadata, such a tool still reports success, but its changes are lost.
 
 ```sh
 kraft-bridge preflight {path}

@@ -115,21 +115,22 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "not migrated";
     ZookeeperTool = "zookeeper-tool", Warning,
         summary: "a tool has written to ZooKeeper directly",
-        impact: "from the takeover or the outage on, such a tool still reports success, but its changes have no effect: a \
+        impact: "from the takeover or the outage on, such a tool still reports success, but its changes are lost: a \
             longer retention, a new password and a removed ACL are all ignored",
         fix: "first switch every script and tool to the Admin API, such as `--bootstrap-server` instead of `--zookeeper`",
-        note: "the evidence can be old. Kafka's own tools leave none when they change configs, credentials or ACLs, so \
+        note: "the evidence can be old. Kafka's own tools leave none when they change topics, configs, credentials or ACLs, so \
             also search your scripts for ZooKeeper's address";
     DirectWrite = "direct-write", Blocker(ByCode),
         summary: "a tool has changed ZooKeeper during dual write, and KRaft does not have the change",
         impact: "the change is lost, although the tool has reported success",
         fix: "switch the tool to `--bootstrap-server`. Repeat the change through the Admin API if it is intended, and \
             otherwise accept this blocker",
-        note: "kraft-bridge controllers revert such a change within seconds. It then blocks only `finalize`, until that \
-            entity changes in KRaft. In the printed command, replace BROKER, and any PASSWORD or VALUE, and add your \
-            `--command-config`. With Apache Kafka's controllers, it blocks each broker's stop, and can also be a change \
-            that the controller has failed to write. If you accept it, `apply` restarts that controller, which then \
-            overwrites ZooKeeper",
+        note: "kraft-bridge controllers revert such a change within seconds; until then, brokers in migration mode \
+            apply it. It blocks only `finalize`, until that entity changes in KRaft. In the printed command, replace \
+            BROKER, and any PASSWORD or VALUE, and add your `--command-config`. If dual write rejects the command, \
+            accept this blocker, and run it after the migration. With Apache Kafka's controllers, such a change blocks \
+            each broker's stop, and can also be one that the controller has failed to write. If you accept it, `apply` \
+            restarts that controller, which then overwrites ZooKeeper. A plan does not remember this acceptance",
         is_for_one_run: true;
 
     "Brokers", DEFAULT:
