@@ -109,6 +109,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
         ),
         (6, &first)
     );
+    repeat_reverted_drift(&cluster);
     confirmation_token(&cluster);
     assert_dual_write_status(&cluster, &[], &[1, 2, 3]);
     assert_finalize_blocked(&cluster, "invalid-confirmation");
@@ -293,6 +294,20 @@ fn assert_drift_is_repaired(cluster: &DualWrite) {
     while watch.next_full_pass()["verdict"] != "equal" {}
     let json = |text: &str| serde_json::from_str::<Value>(text).unwrap();
     assert_eq!(json(&znodes.get(path).unwrap()), json(&before));
+}
+
+/// The reverted change blocks the finalization even after each controller has restarted, until KRaft has it.
+fn repeat_reverted_drift(cluster: &DualWrite) {
+    const REPEAT: &str =
+        "--alter --entity-type topics --entity-name ledger --delete-config min.insync.replicas";
+    let (status, output) = run_json(cluster, "finalize", &[]);
+    assert_eq!(status, 1, "{output:#}");
+    assert!(output["findings"].to_string().contains(REPEAT), "{output:#}");
+    let connection = cluster.legacy.brokers.connection();
+    let tools = Tools::new(KAFKA_3_9).unwrap();
+    tools
+        .call(Tool::Configs, &format!("{connection} {REPEAT}"))
+        .unwrap();
 }
 
 /// A ZooKeeper restored from an old backup has no `/migration`, so the log may be the only copy of the
