@@ -12,7 +12,7 @@ use super::situation::Situation;
 use super::{ControllerState, MigrationState, Scope};
 use crate::{Program, Stage};
 
-/// A follower stops fetching for good if it cannot append, for example after a torn batch that its index still lists.
+/// A follower permanently stops fetching if it cannot append, for example after a torn batch that its index still lists.
 const FAILED_REPLICA_ADVICE: &str = "If the broker has logged that such a partition is \"marked as failed\", its replica is \
     damaged. Stop the broker, move the partition's directory out of its log directory, and run the command again: the \
     broker copies the partition from its leader";
@@ -28,7 +28,7 @@ pub(super) struct Wait {
     pub(super) scope: Scope,
     /// The nodes whose processes have to be looked up.
     pub(super) lookups: Vec<NodeId>,
-    /// What to do if the gate does not open in time.
+    /// The advice for a timeout of the gate.
     pub(super) advice: Option<&'static str>,
 }
 

@@ -14,7 +14,7 @@ use crate::online::dual_write::Overwritten;
 use crate::translate::project::Projection;
 use crate::znode::ZnodeOp;
 
-/// What this leader knows about its own writes, to tell them from those of other clients.
+/// The history of this leader's writes, which distinguishes them from those of other clients.
 #[derive(Default)]
 pub(super) struct DirectWriteTracker {
     /// The last image that was completely written, and its end.
