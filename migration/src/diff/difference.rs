@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::kind::Kind;
+use super::topics;
 
 /// Type of a difference, ordered from most to least severe.
 #[derive(
@@ -65,8 +66,7 @@ pub struct Difference {
 impl Difference {
     /// Returns true if this is a topic whose znode has no topic id.
     pub fn lacks_topic_id(&self) -> bool {
-        let value = self.zookeeper.as_deref().unwrap_or_default();
-        self.kind == Kind::Topics && (value == "none" || value.starts_with("id none"))
+        self.kind == Kind::Topics && self.zookeeper.as_deref().is_some_and(topics::has_no_id)
     }
 
     /// Returns true unless only a controller writes this entity or field to ZooKeeper.

@@ -14,6 +14,8 @@ use crate::translate::ids;
 
 /// Partition fields stored in the topic znode. The other fields are in the state znode.
 pub(crate) const ASSIGNMENT_FIELDS: [&str; 3] = ["replicas", "adding replicas", "removing replicas"];
+/// The value of a field that is not set.
+const NONE: &str = "none";
 
 impl Diff<'_> {
     /// Diffs all topics with their partitions and configs, and then the orphaned topic configs.
@@ -171,6 +173,11 @@ fn summary(id: Option<Uuid>, partitions: usize, configs: Option<&ConfigMap>) -> 
         counted(partitions, "partition", "partitions"),
         counted(configs.map_or(0, ConfigMap::len), "config", "configs")
     ))
+}
+
+/// Returns true if `value` is the id or the [`summary`] of a topic without an id.
+pub(super) fn has_no_id(value: &str) -> bool {
+    value.strip_prefix("id ").unwrap_or(value).split(',').next() == Some(NONE)
 }
 
 /// One partition as stored in ZooKeeper and in KRaft.
@@ -380,7 +387,7 @@ fn leadership(leader: Option<NodeId>, epochs: (LeaderEpoch, PartitionEpoch), isr
 }
 
 fn or_none(value: Option<impl std::fmt::Display>) -> DiffValue {
-    value.map_or_else(|| DiffValue::plain("none"), DiffValue::plain)
+    value.map_or_else(|| DiffValue::plain(NONE), DiffValue::plain)
 }
 
 /// Formats ids as `1,2,3`, or as `none`.

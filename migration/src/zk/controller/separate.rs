@@ -48,7 +48,8 @@ pub(super) async fn send_each(
             ZnodeOp::Notify { .. } => create(CreateMode::PersistentSequential),
             ZnodeOp::Set { .. } => boxed(client.set_data(path, data, None)),
             ZnodeOp::Delete { .. } => boxed(client.delete(path, None)),
-            ZnodeOp::Check { .. } => unreachable!("only dual write checks versions"),
+            // A separate check would protect no write.
+            ZnodeOp::Check { .. } => Box::pin(std::future::ready(Err(Error::Unimplemented))),
         });
     }
     for (index, response) in (first_index..).zip(responses) {
