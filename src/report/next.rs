@@ -231,6 +231,10 @@ fn for_equal(report: &ParityReport) -> &'static str {
              `apply` does. In a manual migration, `kraft-bridge preflight --target` must exit with 0 before any \
              broker is restarted in migration mode. Start no broker in KRaft mode."
         }
+        (Relation::DualWrite, ..) if report.notices.iter().any(|notice| notice.is(Code::DirectWrite)) => {
+            "The controller has reverted changes that tools made in ZooKeeper; the warnings list them. Repeat them \
+             through the Admin API, or accept their loss when you finalize."
+        }
         (Relation::DualWrite, ..) => {
             "The migration may be finalized once every broker runs in KRaft mode; verify again right before."
         }
