@@ -9,7 +9,7 @@ use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{HookedOptions, Load, Properties, Tool, Tools, wait_for};
 
 use super::scenario::REVERT;
-use crate::plan::migration::{APPLY, Migration};
+use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 const ACCEPT_GROUPS: &str = "--accept revert-group-running --accept revert-share-group";
 /// The brokers were started with files of the first plan, which the second one has replaced.
@@ -19,8 +19,8 @@ const SKIPPED_RECORD: &str = "Unknown message key";
 /// The error of Kafka 4 about a partition of `__consumer_offsets`.
 const FAILED_LOAD: &str = "Failed to load metadata";
 
-/// Starts a cluster with one partition of `__consumer_offsets`, and migrates it.
-fn migrate(name: &str, brokers: usize) -> Migration {
+/// Starts a cluster with one partition of `__consumer_offsets`.
+fn start(name: &str, brokers: usize) -> Migration {
     let additional = Properties::new()
         .with("offsets.topic.num.partitions", 1)
         .with("log.cleaner.backoff.ms", 1000)
@@ -32,7 +32,12 @@ fn migrate(name: &str, brokers: usize) -> Migration {
         additional,
         ..HookedOptions::new(KAFKA_3_9, brokers)
     };
-    let migration = Migration::start(name, options, &[3000]);
+    Migration::start(name, options, &[3000])
+}
+
+/// Starts such a cluster, and migrates it.
+fn migrate(name: &str, brokers: usize) -> Migration {
+    let migration = start(name, brokers);
     migration.plan("offline", "");
     migration.apply();
     migration
@@ -217,4 +222,33 @@ fn static_member_that_has_closed_is_no_blocker() {
             .admin(Tool::Groups, "--describe --group closed --members")
             .contains("instance")
     );
+}
+
+#[test]
+#[ignore = "soak test"]
+fn rollback_from_kafka_4_leaves_no_record_that_the_old_release_skips() {
+    let migration = start("rollback-groups", 1);
+    let clients = &migration.cluster.clients;
+    let load = clients.start_plain_load().unwrap();
+    migration.plan("online", "");
+    migration.reach_confirmation("");
+    migration.assert_running(&[1], Some("kafka-new"));
+
+    let settings = clients.settings("admin").with("group.protocol", "consumer");
+    settings.write(&clients.file("modern")).unwrap();
+    let mut rejected = vec![clients.witness("modern", "resume modern orders")];
+    for feature in ["group", "share", "streams", "transaction"] {
+        let upgrade = format!("upgrade --feature {feature}.version=1");
+        rejected.push(clients.admin(Tool::Features, &upgrade));
+    }
+    for call in rejected {
+        let error = Tools::new(KAFKA_NEWEST).unwrap().run(&[call]).unwrap_err();
+        println!("{error:#}");
+    }
+    drop(Groups::start(&migration.cluster, Protocols::Classic).unwrap());
+    migration.run("rollback plan --apply", 0);
+
+    drop(Groups::start(&migration.cluster, Protocols::Classic).unwrap());
+    assert!(!has_logged(&migration, SKIPPED_RECORD));
+    assert_no_loss(load);
 }
