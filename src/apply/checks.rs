@@ -51,6 +51,7 @@ impl Driver<'_> {
             Check::Programs(programs) => passed(self.check_programs(&programs)),
             Check::TopicConfigs { with_batches } => passed(self.check_topic_configs(with_batches)),
             Check::Parity => passed(self.check_topics().and_then(|()| self.verify(false))),
+            Check::DirectWrites => passed(self.check_direct_writes()),
             Check::Takeover if self.plan.manifest.controller_behavior().has_shadow_copy => {
                 check_monitoring(self.plan, &mut self.console.findings);
                 Ok(Next::Continue)

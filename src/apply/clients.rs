@@ -3,7 +3,7 @@
 use kraft_bridge_diagnostics::{Code, Finding, accept, downgrade_blockers};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::sequencer::{Goal, Observation, Timeline};
+use kraft_bridge_plan::sequencer::{Goal, Timeline};
 use kraft_bridge_plan::{Plan, Program};
 
 use super::{Driver, Findings, files};
@@ -11,33 +11,7 @@ use crate::workflows::quorum::{ControllerReports, reports_of_plan};
 use crate::workflows::zero_timeouts::since_takeover;
 use crate::workflows::zookeeper_sessions;
 
-/// The name of the check for changes that tools have made in ZooKeeper.
-pub(super) const DIRECT_WRITES: &str = "direct writes";
-
 impl Driver<'_> {
-    /// Prints each change that the controller has reverted as soon as an observation has it.
-    pub(super) fn report_direct_writes(&mut self, seen: &Observation) {
-        // Only a controller that writes to ZooKeeper has read the record.
-        let migration = seen
-            .migration
-            .as_ref()
-            .filter(|migration| migration.zookeeper_lag.is_some());
-        let Some(migration) = migration.filter(|_| self.plan.manifest.controller_behavior().maintains_parity)
-        else {
-            return;
-        };
-        if self.is_dry_run && self.goal == Goal::Migrate {
-            // The check before the finalization reports them.
-            return;
-        }
-        self.console
-            .findings
-            .replace(DIRECT_WRITES, migration.direct_writes.clone());
-        if !migration.direct_writes.is_empty() && !self.is_dry_run {
-            self.console.print_new_findings();
-        }
-    }
-
     /// Names the clients that can fail if this run returns a broker from Kafka 4 to an older release.
     pub(super) fn warn_about_downgrade(&mut self) -> anyhow::Result<()> {
         let running = self.position()?.running;

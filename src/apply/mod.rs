@@ -13,6 +13,7 @@ mod apache;
 mod checks;
 mod clients;
 mod console;
+mod direct_writes;
 mod dry_run;
 mod edits;
 mod files;

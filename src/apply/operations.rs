@@ -19,7 +19,7 @@ use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
-use super::clients::{DIRECT_WRITES, check_monitoring, zero_timeouts};
+use super::clients::{check_monitoring, zero_timeouts};
 use super::verification::verify;
 use super::{Driver, Findings, files};
 use crate::workflows::plan_check::check_plan;
@@ -217,7 +217,7 @@ fn confirmation_token(plan: &Plan, findings: &mut Findings) -> anyhow::Result<Op
         return Ok(None);
     }
     accept(&mut lost, &plan.manifest.accepted);
-    findings.replace(DIRECT_WRITES, lost);
+    findings.replace(super::direct_writes::CHECK, lost);
     let blockers = &status.assessment.blockers;
     status
         .confirmation_token

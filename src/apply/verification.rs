@@ -2,9 +2,9 @@
 
 use anyhow::{bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Code, count_blockers};
 use kraft_bridge_guard::data;
-use kraft_bridge_migration::diff::{Difference, Kind};
+use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_observe::journal;
@@ -12,9 +12,8 @@ use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan};
 
-use super::clients::DIRECT_WRITES;
 use super::operations::verify_inputs;
-use super::{Findings, files, plain_text, record};
+use super::{Findings, direct_writes, files, plain_text, record};
 use crate::report::{ReportDocument, write_page};
 
 /// The reason why differences prove nothing if [`is_outdated`] is true.
@@ -69,11 +68,9 @@ pub(super) fn verify(
         Verdict::Equal => Ok(None),
         _ if !plan.manifest.controller_behavior().maintains_parity && !report.differences.is_empty() => {
             // The restart of the controller would discard the change of a tool, so it needs the operator's consent.
-            let mut changes = direct_writes(&report).collect_vec();
-            accept(&mut changes, &plan.manifest.accepted);
-            changes.extend(report.differences.iter().filter_map(topic_without_id));
+            let changes = direct_writes::before_restart(plan, &report);
             let is_blocked = count_blockers(&changes) > 0;
-            findings.replace(DIRECT_WRITES, changes);
+            findings.replace(direct_writes::CHECK, changes);
             ensure!(
                 !is_blocked,
                 "ZooKeeper differs from the metadata log; the full report is {page}"
@@ -101,36 +98,6 @@ pub(super) fn verify(
             "some partitions were not checked, because brokers were removed from the plan; {page} lists them"
         ))),
     }
-}
-
-/// Returns a blocker for each difference that a tool can have made in ZooKeeper.
-pub(super) fn direct_writes(report: &ParityReport) -> impl Iterator<Item = Finding> {
-    let differences = report.differences.iter();
-    differences
-        .filter(|difference| difference.can_be_from_tool())
-        .map(|difference| Code::DirectWrite.at(&difference.path, difference.to_string()))
-}
-
-/// Reports a topic znode that an Apache Kafka controller cannot overwrite.
-fn topic_without_id(difference: &Difference) -> Option<Finding> {
-    let Difference {
-        path, entity, kraft, ..
-    } = difference.lacks_topic_id().then_some(difference)?;
-    let fix = match kraft {
-        Some(id) => format!("add \"topic_id\":\"{id}\" to the JSON of the znode"),
-        None => format!(
-            "in zookeeper-shell.sh, run `deleteall {path}` and `delete /config/topics/{entity}`. If you need the topic, \
-             then create it through the Admin API"
-        ),
-    };
-    let finding = Code::WriterStuck.at(
-        path,
-        format!("a tool has written topic {entity} without a topic id"),
-    );
-    Some(finding.with_advice(
-        "after its next election, the active controller stops writing to ZooKeeper",
-        fix,
-    ))
 }
 
 /// Fails unless `source` can be read and still has the plan's cluster, which `cleanup` deletes.

@@ -24,7 +24,8 @@ pub(super) struct PlanArgs {
 #[derive(Debug, Args)]
 pub(super) struct AcceptArgs {
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key, where `*`
-    /// matches any text. The plan remembers it, except in a dry run and for running settings; can be repeated.
+    /// matches any text. The plan remembers it, except in a dry run, and for running settings, hosts and
+    /// direct writes; can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
 }

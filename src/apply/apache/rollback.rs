@@ -9,7 +9,7 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{BrokerClient, runtime};
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_diagnostics::{Code, Severity};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
@@ -28,8 +28,7 @@ use kraft_bridge_protocol::rpc::MetadataRequest;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::{COPIED, takeover_file};
-use crate::apply::verification::direct_writes;
-use crate::apply::{Driver, files, plain_text};
+use crate::apply::{Driver, direct_writes, files, plain_text};
 use crate::workflows::rollback::ZookeeperCopy;
 
 /// Under a KRaft controller, a broker names a random broker instead, so one matching response proves little.
@@ -52,15 +51,7 @@ impl Driver<'_> {
         })?;
         let copy = ZookeeperCopy::read(&Source::for_plan(self.plan))?;
         if let Some(log) = copied(self.export_logs(false)?)? {
-            // The brokers apply what tools write to ZooKeeper, but the rollback writes the log over it.
-            let report = self.compare(&log)?;
-            let overwritten = direct_writes(&report).map(|finding| {
-                finding.with_severity(Severity::Warning).with_advice(
-                    "the rollback writes KRaft's value to ZooKeeper",
-                    "if a tool has made this change in ZooKeeper, repeat it after the rollback",
-                )
-            });
-            self.note(overwritten.collect());
+            self.note(direct_writes::before_rollback(&self.compare(&log)?));
             let result = copy.roll_back(log.input(), true)?;
             ensure!(result.blockers.is_empty(), result.blockers.iter().join("\n"));
             let lost = result.parity.iter().flat_map(|report| &report.differences);

@@ -129,8 +129,9 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
             apply it. It blocks only `finalize`, until that entity changes in KRaft. In the printed command, replace \
             BROKER, and any PASSWORD or VALUE, and add your `--command-config`. If dual write rejects the command, \
             accept this blocker, and run it after the migration. With Apache Kafka's controllers, such a change blocks \
-            each broker's stop, and can also be one that the controller has failed to write. If you accept it, `apply` \
-            restarts that controller, which then overwrites ZooKeeper. A plan does not remember this acceptance",
+            each broker's stop, the restart of a stuck controller, and the finalization. It can also be one that the \
+            controller has failed to write. If you accept it, `apply` restarts that controller, which then \
+            overwrites ZooKeeper. A plan does not remember this acceptance",
         is_for_one_run: true;
 
     "Brokers", DEFAULT:

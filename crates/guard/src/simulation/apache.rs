@@ -271,6 +271,21 @@ fn failed_writer_is_restarted_once_and_then_rescued() {
 }
 
 #[test]
+fn direct_writes_are_checked_before_each_stop_that_would_discard_them() {
+    let mut stuck = after_takeover();
+    stuck.cluster.apache.stuck = 1;
+    let mut finalizing = Driver::paused(&scenario());
+    finalizing.effects.clear();
+    for mut driver in [stuck, finalizing] {
+        driver.kill_before = Some(|effect| matches!(effect, Effect::Execute(Action::Stop(_))));
+
+        assert_eq!(driver.run(Goal::Migrate), Ok(None));
+
+        assert!(driver.effects.contains(&Effect::Check(Check::DirectWrites)));
+    }
+}
+
+#[test]
 fn rollback_from_kraft_mode_needs_a_working_writer() {
     let mut driver = Driver::paused(&scenario());
     driver.cluster.apache.stuck = 99;

@@ -5,10 +5,16 @@ use std::process::Command;
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_admin::BrokerClient;
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_harness::clock::pause;
 use kraft_bridge_harness::tools::Call;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{HookedOptions, Tool, Tools};
+use kraft_bridge_plan::Plan;
+use kraft_bridge_protocol::rpc::{
+    AlterableConfig, AlterableResource, ErrorCode, IncrementalAlterConfigsRequest,
+};
 use kraft_bridge_protocol::text::shell_quoted;
 
 use super::{assert_contains, assert_finding};
@@ -16,6 +22,8 @@ use crate::plan::migration::{APPLY, Migration};
 
 /// The last release whose `kafka-topics` and `kafka-reassign-partitions` take `--zookeeper`.
 const OLD_TOOLS: &str = "2.8.2";
+/// The resource type of a topic in a config request.
+const TOPIC: i8 = 2;
 /// The znodes that [`write_directly`] changes.
 const CHANGED: [&str; 7] = [
     "/config/topics/orders",
@@ -119,9 +127,46 @@ fn repeat(migration: &Migration, printed: &str) {
     assert!(status.success(), "{printed}");
 }
 
+/// Changes a znode, and then another config in it through the Admin API, before the controller's next read.
+fn assert_overwritten_writes_are_reported(migration: &Migration) {
+    let plan = Plan::load(&migration.cluster.dir.join("plan")).unwrap();
+    let config = ClientConfig::load(&plan.broker_client(), &plan.view).unwrap();
+    let mut client = BrokerClient::new(&config).unwrap();
+    let broker = plan.manifest.brokers().find_map(|node| node.broker.as_ref());
+    // The controller reads once per second, so one attempt can miss the race.
+    let topics = ["oldxtopic", "moved", "events", "created"];
+    for topic in topics {
+        let request = IncrementalAlterConfigsRequest {
+            resources: vec![AlterableResource {
+                resource_type: TOPIC,
+                resource_name: topic.to_owned(),
+                configs: vec![AlterableConfig {
+                    name: "max.message.bytes".to_owned(),
+                    value: Some("2000000".to_owned()),
+                    ..Default::default()
+                }],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let path = format!("/kafka/config/topics/{topic}");
+        let configs = r#"{"version":1,"config":{"retention.ms":"-1","segment.ms":"987654321"}}"#;
+        migration.cluster.znodes.set(&path, configs).unwrap();
+        let response = client.send(broker.unwrap(), &request).unwrap();
+        assert_eq!(response.responses[0].error_code, ErrorCode::None);
+    }
+
+    migration.run("verify plan", 0);
+
+    let status = migration.run("status plan", 0);
+    for topic in topics {
+        assert_contains(&status, &format!("{topic} --add-config segment.ms=987654321"));
+    }
+}
+
 /// Finalizes as soon as a znode has changed, before the controller's next read.
 fn assert_last_moment_write_blocks(migration: &Migration) {
-    let plan = kraft_bridge_plan::Plan::load(&migration.cluster.dir.join("plan")).unwrap();
+    let plan = Plan::load(&migration.cluster.dir.join("plan")).unwrap();
     let finalize = format!(
         "finalize kafka://{} --command-config {} --accept direct-write@/config/users/mallory",
         plan.manifest.voters().values().join(","),
@@ -180,6 +225,8 @@ fn reverted_writes_block_finalization_until_they_are_repeated_or_accepted() {
         }
     }
 
+    assert!(!verified.contains("may be finalized"));
+
     let commands = status
         .split('`')
         .filter(|text| text.contains("--bootstrap-server BROKER"))
@@ -192,6 +239,7 @@ fn reverted_writes_block_finalization_until_they_are_repeated_or_accepted() {
     assert_eq!(blocked.matches("error[direct-write]").count(), 1);
     assert_finding(&blocked, "error[direct-write]", "mallory");
     assert_last_moment_write_blocks(&migration);
+    assert_overwritten_writes_are_reported(&migration);
     migration.run(&format!("{APPLY} --yes --accept direct-write"), 0);
 
     let topics = migration.admin(Tool::Topics, "--describe");
@@ -256,8 +304,23 @@ fn apache_controller_is_not_restarted_to_discard_a_direct_write() {
         let path = format!("/kafka/{parent}/topics/created");
         migration.cluster.znodes.delete(&path).unwrap();
     }
-    let output = migration.run(&discard, 0);
+    let output = migration.run(&format!("{APPLY} --accept direct-write"), 1);
     assert_contains(&output, "restarting controller");
+    assert_contains(&output, "paused at the last point of rollback");
+
+    // The run has compared ZooKeeper with the log, and now waits for the confirmation.
+    let late = r#"{"version":1,"config":{"retention.ms":"-1"}}"#;
+    let znodes = &migration.cluster.znodes;
+    znodes.set("/kafka/config/topics/moved", late).unwrap();
+    let before = migration.history();
+    let stopped = migration.run(&format!("{APPLY} --yes"), 1);
+    assert_finding(&stopped, "error[direct-write]", "/config/topics/moved");
+    assert_eq!(migration.history(), before);
+    migration.admin(
+        Tool::Configs,
+        "--alter --topic moved --add-config retention.ms=-1",
+    );
+    migration.apply();
     assert_contains(
         &migration.admin(Tool::Topics, "--describe --topic orders"),
         "retention.ms=-1",

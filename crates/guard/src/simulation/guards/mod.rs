@@ -105,6 +105,7 @@ impl Driver {
             | Check::Programs(_)
             | Check::Capture
             | Check::Parity
+            | Check::DirectWrites
             | Check::Takeover
             | Check::RevertConfigs
             | Check::TopicConfigs { .. }

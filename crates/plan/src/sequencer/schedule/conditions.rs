@@ -178,6 +178,16 @@ impl Point<'_> {
             && !self.stopping().iter().all(|&id| situation.is_down(id))
     }
 
+    /// Returns true if the next active controller overwrites or abandons ZooKeeper. The restart of a controller that
+    /// lacks the migration flag must not wait for this check, because its election would finalize.
+    pub(super) fn discards_direct_writes(&self) -> bool {
+        let history = self.situation.history;
+        let is_stuck = |&id: &NodeId| history.stuck == Some(id);
+        self.situation.needs_comparison()
+            && !history.is_past_rollback()
+            && (self.step() == Some(apache::FINALIZE) || self.stopping().iter().any(is_stuck))
+    }
+
     /// Returns true if the controllers take over once the stopping brokers are back.
     pub(super) fn precedes_takeover(&self) -> bool {
         let situation = &self.situation;

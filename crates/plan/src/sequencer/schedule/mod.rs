@@ -66,6 +66,8 @@ schedule! {
     BeforeStop:      again Settings(stopping_restarts),                  Node,    NextAction,   is_real_run;
     /// With Apache Kafka's controllers, in dual write: ZooKeeper matches the metadata log.
     BeforeStop:      check Parity,                                       Cluster, NextAction,   relies_on_parity;
+    /// Before the restart of an Apache Kafka controller that is stuck, or that finalizes: no change of a tool is lost without consent.
+    BeforeStop:      check DirectWrites,                                 Cluster, NextAction,   discards_direct_writes;
     /// Before the last restart in migration mode: the controllers are ready to take over.
     BeforeStop:      check Takeover,                                     Cluster, NextAction,   precedes_takeover;
     /// The handshakes on the brokers' listeners are recorded.

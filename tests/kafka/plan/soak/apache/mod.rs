@@ -155,7 +155,16 @@ fn writer_that_fails_is_rolled_back_restarted_and_replaced() {
     );
 
     deny_writes(&migration);
-    assert_contains(&migration.run("apply plan --hook ./hook --timeout 1m", 1), RESCUE);
+    let (orders, apply) = (
+        "/kafka/config/topics/orders",
+        "apply plan --hook ./hook --timeout 1m",
+    );
+    znodes.replace(orders, "604800000", "604800002").unwrap();
+    let before = migration.history();
+    assert_contains(&migration.run(apply, 1), "error[direct-write]");
+    assert_eq!(migration.history(), before);
+    znodes.replace(orders, "604800002", "604800000").unwrap();
+    assert_contains(&migration.run(apply, 1), RESCUE);
     migration.run(&format!("plan --refresh plan {RESCUE}"), 0);
     migration.apply();
     migration.assert_complete();
