@@ -7,7 +7,8 @@
 //! ```
 //!
 //! [`Properties`] also reads a container's [`environment`] file, and resolves config providers. [`keystore`]
-//! loads key stores and trust stores. The `zookeeper.*` keys are parsed in the `migration` crate.
+//! loads key stores and trust stores, and [`tls`] verifies peers with them. The `zookeeper.*` keys are parsed
+//! in the `migration` crate.
 //!
 //! Only the keys that kraft-bridge depends on are validated; all others are kept unchanged. The rules follow
 //! Kafka's `KafkaConfig` (3.9 and 4.3), so a file that Kafka would reject at startup is rejected before
@@ -58,6 +59,7 @@ pub mod providers;
 mod quorum;
 mod sasl;
 mod ssl;
+pub mod tls;
 mod url;
 mod view;
 mod zookeeper;

@@ -10,6 +10,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_bridge_config::tls::{verify_tls12_signature, verify_tls13_signature};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::SaslHandshakeRequest;
@@ -25,7 +26,6 @@ use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, Signature
 use super::{ClientConnection, ConnectionSettings, with_timeout};
 use crate::error::ConnectionError;
 use crate::tls::CertificateSummary;
-use crate::tls::trust::{verify_tls12_signature, verify_tls13_signature};
 
 /// The timeout of the TCP connect. A firewall often drops the packets for a listener that only applications use.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

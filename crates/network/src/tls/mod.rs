@@ -1,4 +1,4 @@
-//! TLS for clients and listeners: trust and certificate reloading.
+//! TLS for clients and listeners: connectors, acceptors and certificate reloading.
 
 mod client;
 mod error;
@@ -7,10 +7,9 @@ pub(crate) mod server;
 mod summary;
 #[cfg(test)]
 mod tests;
-pub(crate) mod trust;
-mod version_1;
 
 pub(crate) use client::{connector, reloading_connector};
-pub use error::TlsError;
-pub(crate) use error::{describe_tls_error, explain, tls_error};
+pub(crate) use error::{explain, tls_error};
+pub use kraft_bridge_config::tls::TlsError;
+pub(crate) use kraft_bridge_config::tls::describe_tls_error;
 pub use summary::CertificateSummary;

@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use kraft_bridge_config::keystore::{KeyMaterial, subject};
+use kraft_bridge_config::tls::{TlsError, TlsIdentity};
 use kraft_bridge_protocol::Timestamp;
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
@@ -26,8 +27,6 @@ use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralNames;
 use x509_cert::time::Time;
 
-use super::client::TlsIdentity;
-use super::error::TlsError;
 use crate::clock::wall;
 
 /// Interval between checks of the store files.

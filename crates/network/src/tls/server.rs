@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_bridge_config::tls::{TlsError, TlsIdentity, TrustStore};
 use kraft_bridge_config::{ClientAuth, ServerTls};
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
@@ -10,10 +11,7 @@ use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 
-use super::client::TlsIdentity;
-use super::error::TlsError;
 use super::reload::{TlsStores, spawn_reloader};
-use super::trust::TrustStore;
 
 /// Builds a listener's TLS acceptor and rebuilds it when the stores change. Must be called on a tokio
 /// runtime.

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use kraft_bridge_config::tls::TlsIdentity;
 use kraft_bridge_config::{ClientTls, KafkaConfig, Properties, View};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, GeneralSubtree, IsCa, KeyPair,
@@ -15,7 +16,6 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::{ALL_VERSIONS, ServerConfig};
 
-use super::client::TlsIdentity;
 use super::server::reloading_acceptor;
 use super::{connector, describe_tls_error, explain, tls_error};
 
@@ -299,6 +299,4 @@ async fn only_ca_certificates_can_sign_others() {
         assert_eq!(is_trusted(&store, &store).await, (true, true), "itself");
         assert_eq!(is_trusted(&other, &store).await, (false, false));
     }
-    let version_1_leaf = TlsIdentity::read(&client_tls(&keys("version-1")).identity.unwrap()).unwrap();
-    assert!(!super::trust::can_sign(&version_1_leaf.chain[0]));
 }

@@ -11,9 +11,6 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use kraft_bridge_config::keystore::{
-    CertificateProblem, KeyMaterial, common_name, load_trust_store, system_ca_certificates,
-};
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use tokio_rustls::rustls::crypto::{
@@ -29,13 +26,15 @@ use x509_cert::der::Decode;
 use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use x509_cert::{Certificate, Version};
 
-use super::client::{invalid_store, parse_certificates};
-use super::error::{TlsError, unsupported};
-use super::version_1;
+use super::error::{TlsError, invalid_store, unsupported};
+use super::{parse_certificates, version_1};
+use crate::keystore::{
+    CertificateProblem, KeyMaterial, common_name, load_trust_store, system_ca_certificates,
+};
 
 /// The contents of a trust store.
 #[derive(Debug)]
-pub(crate) struct TrustStore {
+pub struct TrustStore {
     authorities: Arc<RootCertStore>,
     certificates: Vec<CertificateDer<'static>>,
     /// Subjects of all certificates, sent as a hint for choosing a client certificate.
@@ -56,7 +55,7 @@ impl TrustStore {
     /// # Errors
     ///
     /// [`TlsError`] naming the invalid store.
-    pub(crate) fn read(store: Option<&KeyMaterial>) -> Result<TrustStore, TlsError> {
+    pub fn read(store: Option<&KeyMaterial>) -> Result<TrustStore, TlsError> {
         let path = &TrustStore::name(store);
         let pem = match store {
             Some(store) => load_trust_store(store)?,
@@ -88,7 +87,7 @@ impl TrustStore {
 
     /// Returns a verifier for servers. `skip_hostname_check` disables hostname verification, like an empty
     /// `ssl.endpoint.identification.algorithm`.
-    pub(crate) fn server_verifier(self, skip_hostname_check: bool) -> Arc<dyn ServerCertVerifier> {
+    pub fn server_verifier(self, skip_hostname_check: bool) -> Arc<dyn ServerCertVerifier> {
         Arc::new(ServerVerifier {
             skip_hostname_check,
             trust: self,
@@ -96,7 +95,7 @@ impl TrustStore {
     }
 
     /// Returns a verifier for clients, which must present a certificate if `is_required`.
-    pub(crate) fn client_verifier(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
+    pub fn client_verifier(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
         let provider = Arc::new(aws_lc_rs::default_provider());
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
         Arc::new(ClientVerifier {
@@ -114,7 +113,7 @@ impl TrustStore {
 }
 
 /// Verifies the signature of a TLS 1.2 handshake, with a certificate of any version.
-pub(crate) fn verify_tls12_signature(
+pub fn verify_tls12_signature(
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signed: &DigitallySignedStruct,
@@ -127,7 +126,7 @@ pub(crate) fn verify_tls12_signature(
 }
 
 /// Like [`verify_tls12_signature`], for TLS 1.3.
-pub(crate) fn verify_tls13_signature(
+pub fn verify_tls13_signature(
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signed: &DigitallySignedStruct,
@@ -141,7 +140,7 @@ pub(crate) fn verify_tls13_signature(
 
 /// Returns whether the certificate may sign others. Version 1 has no extension for that, so only a
 /// self-signed one counts as a CA, as in OpenSSL.
-pub(super) fn can_sign(certificate: &CertificateDer<'_>) -> bool {
+fn can_sign(certificate: &CertificateDer<'_>) -> bool {
     let Ok(certificate) = Certificate::from_der(certificate) else {
         return false;
     };
@@ -322,5 +321,17 @@ impl ClientCertVerifier for ClientVerifier {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.trust.algorithms.supported_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::keystore::pem_certificates;
+
+    #[test]
+    fn version_1_leaf_cannot_sign() {
+        let certificates = pem_certificates(include_str!("../../../../fixtures/jks/ca-and-version-1.pem"));
+        assert_eq!(Vec::from_iter(certificates.iter().map(can_sign)), [true, false]);
     }
 }
