@@ -6,10 +6,11 @@ use std::time::Duration;
 use kraft_bridge_config::ZookeeperCredentials;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
-use zookeeper_client::{Client, Connector, Error, SaslOptions, StateWatcher};
+use tokio_rustls::TlsConnector;
+use zookeeper_client::{Client, Error, SaslOptions, StateWatcher};
 
 use super::options::ConnectOptions;
-use super::{digest_failure, probe, tls, tunnel};
+use super::{digest_failure, forward, probe, tls};
 use crate::capture::CaptureError;
 
 /// Initial timeout for opening a session; it doubles after each timeout. A starting server accepts requests
@@ -22,6 +23,14 @@ const SESSIONS_MAX: usize = 256;
 
 /// The sessions of this process, newest first. A server has no other means to distinguish them from an application's.
 static SESSIONS: Mutex<Vec<(i64, StateWatcher)>> = Mutex::new(Vec::new());
+
+/// The settings of a session, with the contents of the stores.
+#[derive(Clone)]
+pub(super) struct Connector {
+    pub(super) client: zookeeper_client::Connector,
+    /// `None` for plaintext.
+    pub(super) tls: Option<TlsConnector>,
+}
 
 /// Returns the ids of this process's sessions that are not known to have ended.
 pub fn open_sessions() -> Vec<i64> {
@@ -90,17 +99,15 @@ pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> 
     }
 }
 
-/// Makes one attempt to open a session: with `server` through a tunnel, and otherwise with any server.
+/// Makes one attempt to open a session. [`forward::connect`] describes when it is limited to `server`.
 async fn connect_once(options: &ConnectOptions, connector: Connector, server: &str) -> Result<Client, Error> {
     let connecting = {
         let (options, server) = (options.clone(), server.to_owned());
         async move {
-            if !options.route.is_direct() {
-                tunnel::connect(&options, connector, &server).await
-            } else if options.tls.is_some() {
-                connector.secure_connect(&options.servers).await
+            if options.route.is_direct() && connector.tls.is_none() {
+                connector.client.connect(&options.servers).await
             } else {
-                connector.connect(&options.servers).await
+                forward::connect(&options, connector, &server).await
             }
         }
     };
@@ -155,11 +162,12 @@ pub(super) fn connector(options: &ConnectOptions) -> Result<Connector, CaptureEr
         }
         None => {}
     }
-    if let Some(tls) = &options.tls {
-        let tls = tls::client_options(tls).map_err(|error| ensemble_error(options, error.to_string()))?;
-        connector = connector.with_tls(tls);
-    }
-    Ok(connector)
+    let tls = options.tls.as_ref().map(tls::config).transpose();
+    let tls = tls.map_err(|problem| ensemble_error(options, problem))?;
+    Ok(Connector {
+        client: connector,
+        tls: tls.map(TlsConnector::from),
+    })
 }
 
 /// Applies the connection timeout to `connecting`. The time to open a tunnel does not count.

@@ -14,6 +14,8 @@ mod digest_failure;
 #[cfg(any(feature = "live", test))]
 mod estimate;
 #[cfg(feature = "live")]
+mod forward;
+#[cfg(feature = "live")]
 mod four_letter;
 #[cfg(feature = "live")]
 mod health_reader;
@@ -38,8 +40,6 @@ mod session;
 mod throttle;
 #[cfg(feature = "live")]
 mod tls;
-#[cfg(feature = "live")]
-mod tunnel;
 mod uri;
 #[cfg(any(feature = "live", test))]
 mod walk;

@@ -18,10 +18,12 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use zookeeper_client::{AddWatchMode, Client, Connector, Error, PersistentWatcher, SessionState};
+use zookeeper_client::{AddWatchMode, Client, Error, PersistentWatcher, SessionState};
 
 use super::chunked_read::ChunkedRead;
-use super::connect::{RECONNECT_BACKOFF, connect, connector, ensemble_error, with_connection_timeout};
+use super::connect::{
+    Connector, RECONNECT_BACKOFF, connect, connector, ensemble_error, with_connection_timeout,
+};
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
 use super::reads::Reader;

@@ -229,15 +229,12 @@ mod tests {
     fn only_certificates_that_the_controllers_need_are_blockers() {
         for (presented, settings, expected) in [
             ("cn-only", "ssl.keystore.location=@/cn-only.jks", &[][..]),
+            ("version-1", "ssl.keystore.location=@/version-1.jks", &[]),
+            ("sha-1", "ssl.keystore.location=@/sha-1.jks", &[BLOCKER, BLOCKER]),
+            ("sha-1", "ssl.truststore.location=@/sha-1.jks", &[]),
+            ("sha-1", "control.plane.listener.name=OTHER", &[]),
             (
-                "version-1",
-                "ssl.keystore.location=@/version-1.jks",
-                &[BLOCKER, BLOCKER],
-            ),
-            ("version-1", "ssl.truststore.location=@/trusts-version-1.jks", &[]),
-            ("version-1", "control.plane.listener.name=OTHER", &[]),
-            (
-                "version-1",
+                "sha-1",
                 "ssl.keystore.location=/k\nssl.keystore.type=BCFKS",
                 &[BLOCKER, NOT_CHECKED],
             ),
@@ -256,17 +253,14 @@ mod tests {
             let findings = check(&broker(presented), Some(&file(settings)), &Route::DIRECT);
             assert_eq!(kinds(&findings), expected, "{settings}: {findings:?}");
         }
-        assert_eq!(
-            kinds(&check(&broker("version-1"), None, &Route::DIRECT)),
-            [WARNING]
-        );
+        assert_eq!(kinds(&check(&broker("sha-1"), None, &Route::DIRECT)), [WARNING]);
     }
 
     #[test]
     fn fixes_contain_the_host_and_the_store() {
         let findings = check(
-            &broker("version-1"),
-            Some(&file("ssl.keystore.location=@/version-1.jks")),
+            &broker("sha-1"),
+            Some(&file("ssl.keystore.location=@/sha-1.jks")),
             &Route::DIRECT,
         );
 
@@ -276,7 +270,7 @@ mod tests {
         assert!(
             findings[1]
                 .fix
-                .contains(&format!("-keystore {FIXTURES}/version-1.jks"))
+                .contains(&format!("-keystore {FIXTURES}/sha-1.jks"))
         );
     }
 

@@ -76,6 +76,24 @@ pub fn change_password(path: &Path, old: &str, new: &str) -> anyhow::Result<()> 
     keytool(path, old, &format!("-storepasswd -new {new}"))
 }
 
+/// Changes the password of the key `alias` in a JKS store to that of the store, as ZooKeeper requires.
+///
+/// # Errors
+///
+/// See [`create`].
+pub fn use_store_password(
+    path: &Path,
+    password: &str,
+    alias: &str,
+    key_password: &str,
+) -> anyhow::Result<()> {
+    keytool(
+        path,
+        password,
+        &format!("-keypasswd -alias {alias} -keypass {key_password} -new {password}"),
+    )
+}
+
 /// Writes the unencrypted keys and the certificates of a PKCS12 store to the PEM file `path`.
 ///
 /// # Errors

@@ -113,14 +113,12 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         (Case::new("PLAINTEXT", "", ""), "User:ANONYMOUS"),
         (mutual_tls, "User:CN=broker"),
         (pem_case(dir.path()), "User:CN=broker"),
-        (
-            jks_case("version-1", WITH_VERSION_1, "TLSv1.2"),
-            "User:CN=localhost",
-        ),
+        (jks_case("version-1", "", "TLSv1.2"), "User:CN=localhost"),
         (
             jks_case("version-1", WITH_VERSION_1, "TLSv1.3"),
             "User:CN=localhost",
         ),
+        (jks_case("version-1", "", "TLSv1.3"), "User:CN=localhost"),
         (jks_case("version-1-ca", "", "TLSv1.3"), "User:CN=localhost"),
         (token_case("SCRAM-SHA-256", TOKEN_SECRET), TOKEN_OWNER),
         (token_case("SCRAM-SHA-512", TOKEN_SECRET), TOKEN_OWNER),

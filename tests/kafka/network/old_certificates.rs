@@ -62,7 +62,8 @@ impl OldListeners {
             ("cn-only", "localhost", "version-1", "not signed by a trusted CA"),
             ("version-1-ca", "127.0.0.1", "ca", "connected"),
             ("version-1", "localhost", "version-1", "connected"),
-            ("version-1", "localhost", "ca", "X.509 version 1"),
+            ("version-1", "localhost", "ca", "connected"),
+            ("version-1", "127.0.0.1", "ca", "no subjectAltName"),
             ("sha-1", "localhost", "ca", "SHA1withRSA"),
             ("rsa-1024", "localhost", "ca", "RSA key of 1024 bits"),
             ("dsa", "localhost", "ca", "DSA key"),
@@ -87,7 +88,7 @@ impl OldListeners {
         };
         let problem = |store| CertificateProblem::of_chain(&chain(store).unwrap());
         assert_eq!(problem("cn-only"), None);
-        assert_eq!(problem("version-1"), Some(CertificateProblem::Version1));
+        assert_eq!(problem("version-1"), None);
         assert_eq!(problem("rsa-1024"), Some(CertificateProblem::ShortRsaKey(1024)));
         assert!(matches!(
             chain("dsa"),

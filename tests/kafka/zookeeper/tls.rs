@@ -8,7 +8,7 @@ use std::time::Duration;
 use kraft_bridge_config::ClientTls;
 use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind, StorePassword};
 use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
-use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
+use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port, keystore};
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble};
 use kraft_bridge_protocol::Secret;
@@ -135,6 +135,10 @@ fn server_is_verified_against_trust_store() {
     let (captured, _) = capture(options.clone()).unwrap();
     assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 
+    let mut ensemble = options.clone();
+    ensemble.servers = format!("127.0.0.1:{},{}", free_port().unwrap(), options.servers);
+    capture(ensemble).expect("one server of the ensemble is enough");
+
     options.tls = tls(other.material("authority.pem"), None);
     assert_unreachable(options.clone(), "a certificate that is not trusted");
 
@@ -143,17 +147,14 @@ fn server_is_verified_against_trust_store() {
 }
 
 #[test]
-fn certificate_for_another_host_is_rejected() {
+fn certificate_for_another_host_is_rejected_unless_configured() {
     let pem = Pem::new("zookeeper.example");
     let (_server, mut options) = pem.start("none");
     options.tls = tls(pem.material("authority.pem"), None);
     assert_unreachable(options.clone(), "failed hostname verification");
 
     options.tls.as_mut().unwrap().verify_host_name = false;
-    assert_unreachable(
-        options,
-        "even if zookeeper.ssl.endpoint.identification.algorithm is empty",
-    );
+    capture(options).unwrap();
 }
 
 #[test]
@@ -292,44 +293,35 @@ fn old_certificates_work_after_the_suggested_commands() {
         "ca-cert",
         "ca-key",
         "trusts-ca.jks",
+        "trusts-version-1.jks",
         "version-1.jks",
-        "cn-only.jks",
     ] {
         std::fs::copy(fixtures.join(name), dir.join(name)).unwrap();
     }
-    for store in ["version-1.jks", "cn-only.jks"] {
-        let command = format!(
-            "`keytool -keypasswd -keystore STORE -alias ALIAS -keypass key-password -new {PASSWORD}`"
-        );
-        run_fix(dir, store, &command);
-    }
+    keystore::use_store_password(&dir.join("version-1.jks"), PASSWORD, "localhost", "key-password").unwrap();
     let server_store = dir.join("server.jks");
-    std::fs::copy(dir.join("cn-only.jks"), &server_store).unwrap();
+    std::fs::copy(dir.join("version-1.jks"), &server_store).unwrap();
     let (mut server, mut options) = start_tls("need", "JKS", &server_store, &dir.join("trusts-ca.jks"));
-    let mut restart = || Zookeeper::kill_and_restart(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
-    let stores = |own| {
+    let stores = |trusted| {
         tls(
-            java_store(&dir.join("trusts-ca.jks"), None),
-            java_store(&dir.join(own), Some(PASSWORD)),
+            java_store(&dir.join(trusted), None),
+            java_store(&dir.join("version-1.jks"), Some(PASSWORD)),
         )
     };
-    options.servers = options.servers.replace("127.0.0.1", "localhost");
 
-    options.tls = stores("version-1.jks");
-    assert_unreachable(
-        options.clone(),
-        "version-1.jks: the certificate is X.509 version 1",
-    );
-    options.tls = stores("cn-only.jks");
-    assert_unreachable(options.clone(), "not only the CN");
+    // Version 1 works on both sides as it is, with the host in the CN.
+    let mut by_name = options.clone();
+    by_name.servers = options.servers.replace("127.0.0.1", "localhost");
+    by_name.tls = stores("trusts-ca.jks");
+    capture(by_name.clone()).unwrap();
 
-    std::fs::copy(dir.join("version-1.jks"), &server_store).unwrap();
-    restart();
-    let message = assert_unreachable(options.clone(), "the certificate is X.509 version 1");
-
+    options.tls = by_name.tls.clone();
+    let message = assert_unreachable(options.clone(), "failed hostname verification");
     run_fix(dir, "server.jks", &message);
-    restart();
-    options.tls.as_mut().unwrap().verify_host_name = false;
-    let (captured, _) = capture(options).unwrap();
+    Zookeeper::kill_and_restart(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
+    let (captured, _) = capture(options.clone()).unwrap();
     assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
+
+    options.tls = stores("trusts-version-1.jks");
+    assert_unreachable(options, "a certificate that is not trusted");
 }

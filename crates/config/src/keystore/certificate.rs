@@ -1,4 +1,4 @@
-//! Certificates that Java accepts but rustls does not, and the commands that replace them.
+//! Certificates that Java accepts but kraft-bridge does not, and the commands that replace them.
 //!
 //! These checks only explain a failure or predict one. They never make a certificate trusted.
 
@@ -25,9 +25,9 @@ const OLD_SIGNATURES: [(&str, &str); 5] = [
 /// The reason that a certificate is not supported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateProblem {
-    /// X.509 version 1, which `openssl x509 -req` creates without `-extfile` before OpenSSL 3.2.
-    #[error("the certificate is X.509 version 1, which is not supported")]
-    Version1,
+    /// An intermediate CA of X.509 version 1, which has no extension that marks it as a CA.
+    #[error("the certificate is X.509 version 1, which can sign others only as a root CA")]
+    Version1Issuer,
     /// A signature with the named algorithm.
     #[error("the certificate is signed with {0}, which is not supported")]
     OldSignature(&'static str),
@@ -48,18 +48,13 @@ impl CertificateProblem {
         key_problem(&parse(certificate)?)
     }
 
-    /// Returns [`CertificateProblem::Version1`] if that is the version of a DER certificate.
-    pub fn of_version(certificate: &[u8]) -> Option<CertificateProblem> {
-        (parse(certificate)?.version == Version::V1).then_some(CertificateProblem::Version1)
-    }
-
     /// Returns the first problem that prevents verifying a chain of DER certificates, leaf first.
     ///
     /// A self-signed certificate can only be trusted directly, so its version and signature do not matter.
     pub fn of_chain(chain: &[impl AsRef<[u8]>]) -> Option<CertificateProblem> {
         chain.iter().enumerate().find_map(|(index, certificate)| {
             let certificate = parse(certificate.as_ref())?;
-            let problem = key_problem(&certificate).or_else(|| issuance_problem(&certificate))?;
+            let problem = key_problem(&certificate).or_else(|| issuance_problem(&certificate, index > 0))?;
             Some(match index {
                 0 => problem,
                 _ => CertificateProblem::Authority(certificate.subject.to_string(), Box::new(problem)),
@@ -71,7 +66,7 @@ impl CertificateProblem {
     /// upper case stand for unknown values.
     pub fn fix(&self, store: Option<&str>, host: Option<&str>) -> String {
         match self {
-            Self::Version1 | Self::OldSignature(_) => Self::reissue(store, host),
+            Self::Version1Issuer | Self::OldSignature(_) => Self::reissue(store, host),
             Self::DsaKey | Self::ShortRsaKey(_) => format!(
                 "create a key store with `keytool -genkeypair -keystore NEW_STORE -alias ALIAS -keyalg RSA \
                  -keysize {RSA_BITS_MIN} -validity 365 -ext san={}` and the same subject, then sign or trust \
@@ -129,12 +124,12 @@ fn key_problem(certificate: &TbsCertificate) -> Option<CertificateProblem> {
     }
 }
 
-fn issuance_problem(certificate: &TbsCertificate) -> Option<CertificateProblem> {
+fn issuance_problem(certificate: &TbsCertificate, is_issuer: bool) -> Option<CertificateProblem> {
     if certificate.issuer == certificate.subject {
         return None;
     }
-    if certificate.version == Version::V1 {
-        return Some(CertificateProblem::Version1);
+    if is_issuer && certificate.version == Version::V1 {
+        return Some(CertificateProblem::Version1Issuer);
     }
     let algorithm = certificate.signature.oid.to_string();
     let (_, name) = OLD_SIGNATURES.iter().find(|(id, _)| *id == algorithm)?;

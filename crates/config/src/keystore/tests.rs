@@ -188,7 +188,7 @@ fn every_truncation_of_a_jks_store_is_corrupt() {
 fn chain_problems_are_those_that_prevent_verification() {
     let chain = |name: &str| pem_certificates(&load_keys(&fixture(name), PASSWORDS).unwrap().0);
     for (name, expected) in [
-        ("jks/version-1.jks", Some(CertificateProblem::Version1)),
+        ("jks/version-1.jks", None),
         (
             "jks/sha-1.jks",
             Some(CertificateProblem::OldSignature("SHA1withRSA")),

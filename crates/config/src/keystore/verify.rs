@@ -2,13 +2,14 @@
 //!
 //! These checks never make a certificate trusted. They report only what both Java and rustls reject.
 
-use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use tokio_rustls::rustls::crypto::aws_lc_rs;
+use tokio_rustls::rustls::client::verify_server_name;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{CertificateError, Error, RootCertStore};
+use webpki::KeyUsage;
 
 use super::common_name;
+use crate::tls::Leaf;
 
 /// Returns whether a certificate names `host`, as a subject alternative name or in its common name.
 pub fn covers_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
@@ -17,7 +18,7 @@ pub fn covers_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     };
     match (&name, common_name::fallback_name(certificate)) {
         (ServerName::DnsName(_), Some(common_name)) => common_name::matches_host(&common_name, host),
-        _ => ParsedCertificate::try_from(certificate)
+        _ => ParsedCertificate::try_from(Leaf::new(certificate).parsable())
             .is_ok_and(|leaf| verify_server_name(&leaf, &name).is_ok()),
     }
 }
@@ -30,13 +31,7 @@ pub fn distrust_reason(chain: &[CertificateDer<'_>], trusted: &[CertificateDer<'
     }
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(trusted.iter().cloned());
-    let algorithms = aws_lc_rs::default_provider()
-        .signature_verification_algorithms
-        .all;
-    let leaf = ParsedCertificate::try_from(leaf).ok()?;
-    let verified =
-        verify_server_cert_signed_by_trust_anchor(&leaf, &roots, intermediates, UnixTime::now(), algorithms);
-    match verified {
+    match Leaf::new(leaf).verify(intermediates, &roots, KeyUsage::server_auth(), UnixTime::now()) {
         Err(Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
             Some("no trusted CA signed it")
         }

@@ -46,13 +46,14 @@ struct UnsupportedCertificate(String);
 
 /// Returns the handshake error for an unsupported certificate of the peer. `host` is `None` for a client.
 pub(super) fn unsupported(problem: &CertificateProblem, host: Option<&str>) -> rustls::Error {
-    let mut text = format!("{problem}; on that peer, {}", problem.fix(None, host));
-    if !matches!(
-        problem,
-        CertificateProblem::DsaKey | CertificateProblem::ShortRsaKey(_)
-    ) {
-        text += ". Alternatively, import the peer's own certificate into ssl.truststore.location";
-    }
+    let alternative = match problem {
+        CertificateProblem::DsaKey | CertificateProblem::ShortRsaKey(_) => "",
+        _ => "import the peer's own certificate into the trust store, or ",
+    };
+    let text = format!(
+        "{problem}; {alternative}on that peer, {}",
+        problem.fix(None, host)
+    );
     CertificateError::Other(OtherError(Arc::new(UnsupportedCertificate(text)))).into()
 }
 

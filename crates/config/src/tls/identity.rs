@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use tokio_rustls::rustls::Error;
 use tokio_rustls::rustls::crypto::aws_lc_rs;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tokio_rustls::rustls::{Error, InconsistentKeys};
 
 use super::error::{TlsError, invalid_store};
-use super::{parse_certificates, version_1};
+use super::{Leaf, parse_certificates};
 use crate::keystore::{KeyMaterial, load_key_store};
 
 /// A certificate chain, leaf first, and its private key.
@@ -45,14 +45,13 @@ impl TlsIdentity {
     /// [`TlsError`] if the key is unsupported or does not belong to the certificate.
     pub fn resolver(&self) -> Result<Arc<SingleCertAndKey>, TlsError> {
         let key = aws_lc_rs::sign::any_supported_type(&self.key).map_err(|error| self.store_error(&error))?;
-        let certified = CertifiedKey::new(self.chain.clone(), key);
-        let matched = match self.chain.first().and_then(|leaf| version_1::public_key(leaf)) {
-            None => certified.keys_match(),
-            Some(key) if certified.key.public_key().as_ref() == Some(&key) => Ok(()),
-            Some(_) => Err(InconsistentKeys::KeyMismatch.into()),
-        };
+        let leaf = self
+            .chain
+            .first()
+            .map(|leaf| Leaf::new(leaf).parsable().clone().into_owned());
+        let matched = CertifiedKey::new(Vec::from_iter(leaf), Arc::clone(&key)).keys_match();
         matched.map_err(|error| self.store_error(&error))?;
-        Ok(Arc::new(certified.into()))
+        Ok(Arc::new(CertifiedKey::new(self.chain.clone(), key).into()))
     }
 
     /// Converts a rustls error into one that names this key store.

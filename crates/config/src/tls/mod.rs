@@ -2,8 +2,8 @@
 
 mod error;
 mod identity;
+mod leaf;
 mod trust;
-mod version_1;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -11,8 +11,9 @@ use std::sync::Arc;
 use error::invalid_store;
 pub use error::{TlsError, describe_tls_error};
 pub use identity::TlsIdentity;
+pub(crate) use leaf::Leaf;
 use tokio_rustls::rustls::ClientConfig;
-use tokio_rustls::rustls::crypto::aws_lc_rs;
+use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, aws_lc_rs};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 pub use trust::{TrustStore, verify_tls12_signature, verify_tls13_signature};
@@ -50,6 +51,10 @@ pub fn client_config_with(
         Some(identity) => builder.with_client_cert_resolver(identity.resolver()?),
     };
     Ok(Arc::new(config))
+}
+
+fn algorithms() -> WebPkiSupportedAlgorithms {
+    aws_lc_rs::default_provider().signature_verification_algorithms
 }
 
 /// Parses the PEM certificates that were read from `path`.

@@ -3,8 +3,8 @@
 //! As in Java, a non-CA certificate in the trust store cannot sign others, and any certificate in the store
 //! is trusted regardless of its contents. Trust stores often hold each node's self-signed certificate.
 //!
-//! Chains are verified only by webpki, so a version 1 certificate is accepted only as a root CA or if it is in
-//! the store itself.
+//! Chains are verified only by webpki, through [`Leaf`]. Unlike in Java, a version 1 certificate in the trust store
+//! signs others only if it is self-signed, because nothing else distinguishes a CA from a node's certificate.
 //!
 //! Source: Java's `PKIXValidator`; RFC 5280, 4.2.1.9 (basic constraints).
 
@@ -12,13 +12,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use tokio_rustls::rustls::crypto::{
-    self, WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls13_signature_with_raw_key,
-};
+use tokio_rustls::rustls::client::verify_server_name;
+use tokio_rustls::rustls::crypto::{self, WebPkiSupportedAlgorithms};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use tokio_rustls::rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use tokio_rustls::rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme,
 };
@@ -27,7 +25,7 @@ use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use x509_cert::{Certificate, Version};
 
 use super::error::{TlsError, invalid_store, unsupported};
-use super::{parse_certificates, version_1};
+use super::{Leaf, algorithms, parse_certificates};
 use crate::keystore::{
     CertificateProblem, KeyMaterial, common_name, load_trust_store, system_ca_certificates,
 };
@@ -35,7 +33,7 @@ use crate::keystore::{
 /// The contents of a trust store.
 #[derive(Debug)]
 pub struct TrustStore {
-    authorities: Arc<RootCertStore>,
+    authorities: RootCertStore,
     certificates: Vec<CertificateDer<'static>>,
     /// Subjects of all certificates, sent as a hint for choosing a client certificate.
     subjects: Vec<DistinguishedName>,
@@ -77,10 +75,10 @@ impl TrustStore {
             (Some(_), true) => Err(invalid_store(path, &"it contains no certificates")),
             (None, true) => Err(TlsError::NoTrustAnchors),
             _ => Ok(TrustStore {
-                authorities: Arc::new(authorities),
+                authorities,
                 certificates,
                 subjects: all.subjects(),
-                algorithms: aws_lc_rs::default_provider().signature_verification_algorithms,
+                algorithms: algorithms(),
             }),
         }
     }
@@ -96,46 +94,55 @@ impl TrustStore {
 
     /// Returns a verifier for clients, which must present a certificate if `is_required`.
     pub fn client_verifier(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
-        let provider = Arc::new(aws_lc_rs::default_provider());
-        let builder = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
         Arc::new(ClientVerifier {
-            // The builder fails if the store contains no CA.
-            authorities: builder.build().ok(),
             is_required,
             trust: self,
         })
     }
 
-    /// Returns whether the store has exactly this certificate. Another with the same key could name any host.
-    fn contains(&self, certificate: &CertificateDer<'_>) -> bool {
-        self.certificates.contains(certificate)
+    /// Verifies that the store contains the leaf, or that its chain ends at one of `authorities`.
+    fn verify_chain(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        authorities: &RootCertStore,
+        usage: webpki::KeyUsage,
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        // The whole certificate must be equal. Another with the same key could name any host.
+        if self.certificates.contains(leaf) {
+            return Ok(());
+        }
+        Leaf::new(leaf).verify(intermediates, authorities, usage, now)
     }
 }
 
-/// Verifies the signature of a TLS 1.2 handshake, with a certificate of any version.
+/// Verifies the signature of a TLS 1.2 handshake, with a certificate of version 1 or 3.
+///
+/// # Errors
+///
+/// Fails if the certificate is malformed or its key did not sign `message`.
 pub fn verify_tls12_signature(
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signed: &DigitallySignedStruct,
     algorithms: &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error> {
-    match version_1::public_key(certificate) {
-        Some(key) => version_1::verify_tls12_signature(message, &key, signed, algorithms),
-        None => crypto::verify_tls12_signature(message, certificate, signed, algorithms),
-    }
+    crypto::verify_tls12_signature(message, Leaf::new(certificate).parsable(), signed, algorithms)
 }
 
 /// Like [`verify_tls12_signature`], for TLS 1.3.
+///
+/// # Errors
+///
+/// Same as [`verify_tls12_signature`].
 pub fn verify_tls13_signature(
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signed: &DigitallySignedStruct,
     algorithms: &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error> {
-    match version_1::public_key(certificate) {
-        Some(key) => verify_tls13_signature_with_raw_key(message, &key, signed, algorithms),
-        None => crypto::verify_tls13_signature(message, certificate, signed, algorithms),
-    }
+    crypto::verify_tls13_signature(message, Leaf::new(certificate).parsable(), signed, algorithms)
 }
 
 /// Returns whether the certificate may sign others. Version 1 has no extension for that, so only a
@@ -166,8 +173,7 @@ fn chain_error(
     host: Option<&str>,
 ) -> Error {
     let chain: Vec<_> = std::iter::once(leaf).chain(intermediates).collect();
-    let problem = CertificateProblem::of_chain(&chain).or_else(|| CertificateProblem::of_version(leaf));
-    problem.map_or(error, |problem| unsupported(&problem, host))
+    CertificateProblem::of_chain(&chain).map_or(error, |problem| unsupported(&problem, host))
 }
 
 #[derive(Debug)]
@@ -177,21 +183,6 @@ struct ServerVerifier {
 }
 
 impl ServerVerifier {
-    /// Verifies that the trust store contains the leaf, or that its chain ends at one of `authorities`.
-    fn verify_chain(
-        &self,
-        leaf: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        authorities: &RootCertStore,
-        now: UnixTime,
-    ) -> Result<(), Error> {
-        if self.trust.contains(leaf) {
-            return Ok(());
-        }
-        let (leaf, algorithms) = (ParsedCertificate::try_from(leaf)?, self.trust.algorithms.all);
-        verify_server_cert_signed_by_trust_anchor(&leaf, authorities, intermediates, now, algorithms)
-    }
-
     /// Verifies that a trusted leaf names the host.
     fn verify_host(
         &self,
@@ -205,10 +196,7 @@ impl ServerVerifier {
             Error::from(CertificateError::NotValidForNameContext { expected, presented })
         };
         let (ServerName::DnsName(host), Some(common_name)) = (name, common_name::fallback_name(leaf)) else {
-            return match version_1::public_key(leaf) {
-                Some(_) => Err(mismatch(Vec::new())),
-                None => verify_server_name(&ParsedCertificate::try_from(leaf)?, name),
-            };
+            return verify_server_name(&ParsedCertificate::try_from(Leaf::new(leaf).parsable())?, name);
         };
         if !common_name::matches_host(&common_name, host.as_ref()) {
             return Err(mismatch(vec![format!("CN={common_name:?}")]));
@@ -222,7 +210,8 @@ impl ServerVerifier {
             .collect();
         let mut intermediates = intermediates.to_vec();
         intermediates.retain(|certificate| common_name::is_unconstrained(certificate));
-        self.verify_chain(leaf, &intermediates, &roots, now)
+        self.trust
+            .verify_chain(leaf, &intermediates, &roots, webpki::KeyUsage::server_auth(), now)
             .map_err(|_| mismatch(Vec::new()))
     }
 }
@@ -238,7 +227,9 @@ impl ServerCertVerifier for ServerVerifier {
     ) -> Result<ServerCertVerified, Error> {
         let host = name.to_str();
         check_key(certificate, Some(&host))?;
-        self.verify_chain(certificate, intermediates, &self.trust.authorities, now)
+        let (trust, usage) = (&self.trust, webpki::KeyUsage::server_auth());
+        trust
+            .verify_chain(certificate, intermediates, &trust.authorities, usage, now)
             .map_err(|error| chain_error(error, certificate, intermediates, Some(&host)))?;
         if !self.skip_hostname_check {
             self.verify_host(certificate, intermediates, name, now)?;
@@ -272,7 +263,6 @@ impl ServerCertVerifier for ServerVerifier {
 #[derive(Debug)]
 struct ClientVerifier {
     trust: TrustStore,
-    authorities: Option<Arc<dyn ClientCertVerifier>>,
     is_required: bool,
 }
 
@@ -292,13 +282,11 @@ impl ClientCertVerifier for ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         check_key(certificate, None)?;
-        if self.trust.contains(certificate) {
-            return Ok(ClientCertVerified::assertion());
-        }
-        let authorities = self.authorities.as_ref().ok_or(CertificateError::UnknownIssuer)?;
-        authorities
-            .verify_client_cert(certificate, intermediates, now)
-            .map_err(|error| chain_error(error, certificate, intermediates, None))
+        let (trust, usage) = (&self.trust, webpki::KeyUsage::client_auth());
+        trust
+            .verify_chain(certificate, intermediates, &trust.authorities, usage, now)
+            .map_err(|error| chain_error(error, certificate, intermediates, None))?;
+        Ok(ClientCertVerified::assertion())
     }
 
     fn verify_tls12_signature(

@@ -1,5 +1,7 @@
 //! Tests of certificate verification, with complete handshakes in memory.
 
+mod leaves;
+
 use std::path::Path;
 use std::sync::Arc;
 
@@ -131,18 +133,15 @@ async fn old_server_certificates_are_verified_or_explained() {
                 "127.0.0.1",
                 Some("no subjectAltName"),
             ),
+            ("version-1", trusts("ca"), "localhost", None),
             (
                 "version-1",
                 trusts("ca"),
-                "localhost",
-                Some("subjectAltName=DNS:localhost"),
+                "other",
+                Some("hostname verification failed"),
             ),
-            (
-                "version-1",
-                trusts("ca") + ANY_HOST,
-                "localhost",
-                Some("X.509 version 1"),
-            ),
+            ("version-1", trusts("ca"), "127.0.0.1", Some("no subjectAltName")),
+            ("version-1", trusts("ca") + ANY_HOST, "other", None),
             (
                 "sha-1",
                 trusts("ca"),
@@ -162,7 +161,8 @@ async fn old_client_certificates_are_verified_or_explained() {
         for (store, trusted, error) in [
             ("version-1-ca", "ca", None),
             ("version-1", "version-1", None),
-            ("version-1", "ca", Some("X.509 version 1")),
+            ("version-1", "ca", None),
+            ("sha-1", "ca", Some("import the peer's own certificate")),
         ] {
             let server = keys("cn-only") + &trusts(trusted);
             let server = acceptor(&format!(
@@ -203,8 +203,11 @@ async fn trusted_version_1_certificate_requires_its_private_key() {
             .unwrap()
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(resolver));
-        let outcome = handshake(Arc::new(config).into(), &trusts("version-1"), "localhost").await;
-        assert_outcome(outcome, Some("not signed by a trusted CA"));
+        let server = TlsAcceptor::from(Arc::new(config));
+        for trusted in ["version-1", "ca"] {
+            let outcome = handshake(server.clone(), &trusts(trusted), "localhost").await;
+            assert_outcome(outcome, Some("not signed by a trusted CA"));
+        }
     }
 }
 
