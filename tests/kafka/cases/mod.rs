@@ -32,6 +32,7 @@ macro_rules! cases {
 
 cases! {
     broker_file_authorizer,
+    certificate_of_version_1,
     cleanup_delete_unmigrated,
     cleanup_offsets_in_use,
     confluent_observers,

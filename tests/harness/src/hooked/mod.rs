@@ -58,6 +58,8 @@ pub struct HookedOptions {
     pub is_populated: bool,
     /// The version of a standalone ZooKeeper, or `None` for the one that is bundled with Kafka.
     pub zookeeper_version: Option<&'static str>,
+    /// Additional lines of the ZooKeeper server's configuration file.
+    pub zookeeper_config: Vec<String>,
     /// Additional settings of every broker; see [`BrokerConfig::additional`].
     pub additional: Properties,
     /// Additional JVM arguments of the program `kafka-old`.
@@ -81,6 +83,7 @@ impl HookedOptions {
             has_zookeeper_sasl: false,
             is_populated: true,
             zookeeper_version: None,
+            zookeeper_config: Vec::new(),
             additional: Properties::new(),
             old_jvm_arguments: Vec::new(),
             service_variables: Vec::new(),
@@ -129,7 +132,10 @@ impl HookedCluster {
     pub fn start(dir: &Path, kraft_bridge: &Path, options: HookedOptions) -> anyhow::Result<HookedCluster> {
         fs::create_dir_all(dir)?;
         config::create_stores(dir)?;
-        let mut zk_options = ZookeeperOptions::default();
+        let mut zk_options = ZookeeperOptions {
+            config: options.zookeeper_config.clone(),
+            ..ZookeeperOptions::default()
+        };
         let mut jvm_arguments = Vec::new();
         let mut additional = options.additional.clone();
         if options.has_zookeeper_sasl {

@@ -2,6 +2,7 @@
 
 mod apache;
 mod busy;
+mod certificates;
 mod changes;
 mod containers;
 mod damaged_logs;
