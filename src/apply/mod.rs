@@ -331,7 +331,12 @@ impl<'a> Driver<'a> {
                         input = Some(Input::Compared(result.map_err(|error| plain_text(&error))));
                     }
                     Effect::Execute(action) => input = Some(self.attempt(|driver| driver.execute(action))),
-                    Effect::Check(check) => input = Some(self.attempt(|driver| driver.check(check))),
+                    Effect::Check(check) => {
+                        let _span = tracing::debug_span!("check", ?check).entered();
+                        let clock = Clock::start();
+                        input = Some(self.attempt(|driver| driver.check(check)));
+                        tracing::debug!(elapsed = ?clock.elapsed(), "Finished the check");
+                    }
                     Effect::Confirm(question) => {
                         let answer = self.console.confirm(question, self.options.is_confirmed)?;
                         input = Some(Input::Answered(answer));
