@@ -32,13 +32,7 @@ fn find(text: &str) -> anyhow::Result<Vec<CodeInfo>> {
     let code = code.split_once('@').map_or(code, |(code, _)| code);
     let findings = Code::ALL.iter().map(|code| code.info());
     let rows = findings.chain(BlockerCode::ALL.iter().map(|code| code.info()));
-    let rules = Rule::ALL.iter().map(|rule| CodeInfo {
-        name: rule.name(),
-        class: Class::Info,
-        summary: "a rule with which `verify` explains a difference",
-        note: rule.text(),
-        ..CodeInfo::DEFAULT
-    });
+    let rules = Rule::ALL.iter().copied().map(rule_row);
     // No partial match: `rehearse` prints `error[quorum]`, and the fix of `other-quorum` deletes znodes.
     let found: Vec<_> = rows
         .copied()
@@ -50,6 +44,27 @@ fn find(text: &str) -> anyhow::Result<Vec<CodeInfo>> {
         "{code:?} is not the code of a finding. The checks of `rehearse` are in docs/guides/rehearse.md"
     );
     Ok(found)
+}
+
+/// Returns a row for a rule, which reports print like the code of a finding.
+fn rule_row(rule: Rule) -> CodeInfo {
+    let fix = match rule {
+        Rule::NotRepresentable => "before a rollback, remove the entry or give the resource another name",
+        Rule::AuthorizerDifference => Code::WildcardAclNotEnforced.info().fix,
+        Rule::LeaderFenced => "start the brokers in KRaft mode, and verify again",
+        Rule::PendingDeletion => Code::TopicPendingDeletion.info().fix,
+        Rule::NoState => Code::PartitionWithoutState.info().fix,
+        _ => "",
+    };
+    CodeInfo {
+        name: rule.name(),
+        class: Class::Info,
+        summary: "a rule with which `verify` explains a difference",
+        impact: "the difference is listed as explained, and the verdict can still be `equal`",
+        fix,
+        note: rule.text(),
+        ..CodeInfo::DEFAULT
+    }
 }
 
 struct Explanations(Vec<CodeInfo>);

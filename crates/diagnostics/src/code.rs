@@ -1,8 +1,10 @@
 //! The columns of the table of finding codes, and lookups in it.
 
 use std::cmp::Ordering;
+use std::fmt;
 use std::path::Path;
-use std::{fmt, iter};
+
+use itertools::Itertools;
 
 use super::{Code, Finding, KEY_SEPARATOR, Severity};
 
@@ -13,7 +15,7 @@ pub enum Accept {
     ByCode,
     /// For one znode at a time, because the znode's content is then not migrated.
     PerZnode,
-    /// Never, for the given reason.
+    /// Never. The reason completes "cannot be accepted, because": what would break, or what to use instead.
     Never(&'static str),
 }
 
@@ -80,8 +82,13 @@ pub struct CodeInfo {
     pub summary: &'static str,
     /// The consequence, or how the migration handles the problem.
     pub impact: &'static str,
-    /// The action for the operator; empty if no action is needed.
+    /// Continuation of `impact` that only [`CodeInfo::explanation`] adds; may be empty.
+    pub impact_detail: &'static str,
+    /// The action for the operator, printed with each finding; may be empty.
     pub fix: &'static str,
+    /// Continuation of `fix` that only [`CodeInfo::explanation`] adds. Both are empty only for an info that needs
+    /// no action.
+    pub fix_detail: &'static str,
     /// Special cases, shown only by `explain` and in `docs/reference/findings.md`; may be empty.
     pub note: &'static str,
     /// True if the finding does not apply to an online migration.
@@ -113,7 +120,9 @@ impl CodeInfo {
         class: Class::Info,
         summary: "",
         impact: "",
+        impact_detail: "",
         fix: "",
+        fix_detail: "",
         note: "",
         is_offline_only: false,
         is_omission: false,
@@ -149,15 +158,27 @@ impl CodeInfo {
         } else {
             ""
         };
-        let columns = [
-            ("scope", scope),
-            ("impact", self.impact),
-            ("fix", self.fix),
-            ("note", self.note),
+        let lines = [
+            ("severity", severity),
+            ("scope", scope.to_owned()),
+            ("impact", with_detail(self.impact, self.impact_detail)),
+            ("fix", self.full_fix()),
+            ("note", self.note.to_owned()),
         ];
-        let columns = columns.into_iter().filter(|(_, text)| !text.is_empty());
-        iter::once(("severity", severity)).chain(columns.map(|(label, text)| (label, text.to_owned())))
+        lines.into_iter().filter(|(_, text)| !text.is_empty())
     }
+
+    /// Returns the fix with its detail. For an info without either, returns that no action is needed.
+    pub(super) fn full_fix(&self) -> String {
+        match (self.class, self.fix, self.fix_detail) {
+            (Class::Info, "", "") => "no action is needed".to_owned(),
+            (_, fix, detail) => with_detail(fix, detail),
+        }
+    }
+}
+
+fn with_detail(text: &str, detail: &str) -> String {
+    [text, detail].iter().filter(|part| !part.is_empty()).join("; ")
 }
 
 impl Code {

@@ -31,8 +31,8 @@ With `--json`, and in `status --json` and a controller's `/status`, `blockers` i
 Codes are stable; messages may change. A blocker has no `fix` field if the fix depends on the case:
 its message then has the details.
 
-| Code | Meaning | Fix |
-|---|---|---|
+| Code | Meaning | Impact | Fix |
+|---|---|---|---|
 "#;
 
 /// Returns `text` as a sentence, with Markdown's special characters escaped outside backticks.
@@ -83,8 +83,8 @@ fn reference_page_is_current() {
     }
     let mut table = ONLINE_INTRODUCTION.to_owned();
     for info in BlockerCode::ALL.iter().map(|code| code.info()) {
-        let fix = sentence(&[info.fix, info.note].concat());
-        table += &format!("| `{}` | {} | {fix} |\n", info.name, sentence(info.summary));
+        let cells = [info.summary, info.impact, &info.full_fix()].map(sentence);
+        table += &format!("| `{}` | {} |\n", info.name, cells.join(" | "));
     }
     add(BlockerCode::Unknown.info().section, table);
     kraft_bridge_harness::assert_snapshot(
@@ -100,13 +100,50 @@ fn names_are_unique() {
     }
 }
 
+/// Returns the rows of all findings and of all blockers of an online migration.
+fn rows() -> impl Iterator<Item = &'static CodeInfo> {
+    let findings = Code::ALL.iter().map(|code| code.info());
+    findings.chain(BlockerCode::ALL.iter().map(|code| code.info()))
+}
+
+fn explained(info: &CodeInfo, label: &str) -> Option<String> {
+    let line = info.explanation().find(|line| line.0 == label);
+    line.map(|(_, text)| text)
+}
+
 #[test]
-fn rows_have_an_impact_and_blockers_a_fix() {
+fn every_code_is_explained_with_an_impact_and_a_fix() {
+    for info in rows() {
+        let impact = explained(info, "impact").unwrap_or_default();
+        let is_vague = ["not checked", "not compared", "not migrated"].contains(&&*impact);
+        assert!(!info.impact.is_empty() && !is_vague, "{}", info.name);
+        assert!(explained(info, "fix").is_some(), "{}", info.name);
+    }
+}
+
+#[test]
+fn blocking_findings_are_printed_with_a_fix() {
     for info in Code::ALL.iter().map(|code| code.info()) {
         let is_blocker = matches!(info.class, Class::Blocker(_));
-        assert!(!info.impact.is_empty(), "{}", info.name);
         assert!(!is_blocker || !info.fix.is_empty(), "{}", info.name);
     }
+}
+
+#[test]
+fn only_an_info_needs_no_action_by_default() {
+    let fix = |class| {
+        explained(
+            &CodeInfo {
+                class,
+                ..CodeInfo::DEFAULT
+            },
+            "fix",
+        )
+    };
+
+    assert_eq!(fix(Class::Info).as_deref(), Some("no action is needed"));
+    assert_eq!(fix(Class::Warning), None);
+    assert_eq!(fix(Class::Blocker(Accept::ByCode)), None);
 }
 
 #[test]

@@ -13,6 +13,7 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
     ClientIncompatible = "client-incompatible", Blocker(ByCode),
         summary: "a client is known to fail after the migration, whichever request versions it has sent",
         impact: "the symptom depends on the client",
+        impact_detail: "each finding describes it",
         fix: "upgrade or reconfigure the client",
         note: "this is a warning if the failure depends on how the client is used. See \
             docs/reference/clients.md";
@@ -23,7 +24,8 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "enable the log with the printed commands, and pass it as `--request-log`";
     ClientsChecked = "clients-checked", Info,
         summary: "the brokers' request counters were compared with the target release",
-        impact: "a client that has sent nothing since the brokers started is not covered";
+        impact: "a client that has sent nothing since the brokers started is not covered",
+        fix_detail: "compare the clients that run only occasionally with docs/reference/clients.md";
     ClientsPartlyChecked = "clients-partly-checked", Warning,
         summary: "the brokers' metrics can miss clients that will fail",
         impact: "such clients are not reported",
@@ -54,7 +56,8 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_inconclusive: true;
     ZookeeperSessionsChecked = "zookeeper-sessions-checked", Info,
         summary: "no other application is connected to ZooKeeper",
-        impact: "this does not cover tools that connect only occasionally";
+        impact: "this does not cover tools that connect only occasionally",
+        fix_detail: "search your scripts and scheduled jobs for ZooKeeper's address";
     ZeroTimeoutRequest = "zero-timeout-request", Blocker(ByCode),
         summary: "a client sends CreateTopics, DeleteTopics or CreatePartitions with timeout 0",
         impact: "ZooKeeper mode and kraft-bridge controllers perform these requests. Apache Kafka controllers do \
@@ -69,7 +72,8 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_inconclusive: true;
     ZeroTimeoutChecked = "zero-timeout-checked", Info,
         summary: "the controllers have received no topic request with timeout 0",
-        impact: "this covers only the clients that have managed topics during dual write since then";
+        impact: "this covers only the clients that have managed topics during dual write since then",
+        fix_detail: "check that the tools which rarely manage topics set a timeout";
     MetricsNotScraped = "metrics-not-scraped", Warning,
         summary: "no monitoring system collects a controller's metrics",
         impact: "after the takeover, alerts on the brokers' controller metrics are blind: offline partitions read 0",
@@ -116,5 +120,6 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_inconclusive: true;
     ActivityChecked = "activity-checked", Info,
         summary: "clients that were active before the restarts are still active",
-        impact: "a failing client remains unnoticed if a working one shares its topic or its group";
+        impact: "a failing client remains unnoticed if a working one shares its topic or its group",
+        fix_detail: "check the logs of the applications that share a topic or a group";
 }}}

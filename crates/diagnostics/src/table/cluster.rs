@@ -13,6 +13,7 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the cluster is older than Kafka 0.10.1 and has no id",
         impact: "the id is derived from the creation zxid and time of /controller_epoch, so every command \
             computes the same one; ZooKeeper is not modified",
+        fix_detail: "no action is needed if every step reads the same ensemble",
         note: "a tool that copies znodes to another ensemble changes both values. Read the same ensemble, \
             its data directory or a capture of it in every step";
     BrokersRunning = "brokers-running", Blocker(ByCode),
@@ -84,6 +85,7 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
     MigrationEnabled = "migration-enabled", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",
+        impact_detail: "ZooKeeper is still the source of truth, but running controllers can take over",
         fix: "if its controllers still run, stop them, or adopt it as docs/guides/begun-by-hand.md describes",
         in_plan: CausedByApply;
     Unreadable = "unreadable", Blocker(PerZnode),
@@ -112,7 +114,10 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_omission: true;
     ForeignZnodes = "foreign-znodes", Info,
         summary: "znodes do not belong to Kafka",
-        impact: "not migrated";
+        impact: "not migrated",
+        impact_detail: "they remain in ZooKeeper",
+        fix_detail: "if another application uses these znodes, keep ZooKeeper running for it. Otherwise no \
+            action is needed";
     ZookeeperTool = "zookeeper-tool", Warning,
         summary: "a tool has written to ZooKeeper directly",
         impact: "from the takeover or the outage on, such a tool still reports success, but its changes are lost: a \
@@ -149,6 +154,7 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
     OrphanedBrokerConfig = "orphaned-broker-config", Info,
         summary: "a broker has dynamic configs, but hosts no replicas and is not running",
         impact: "migrated unchanged",
+        impact_detail: "a new broker with this id would get these configs",
         fix: "if the broker was permanently removed, delete the configs with kafka-configs.sh";
     UnknownBroker = "unknown-broker", Warning,
         summary: "the configuration file is for a broker that this cluster does not have",
@@ -161,7 +167,8 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
         note: "for an online migration, upgrade such brokers to 3.9 first";
     MalformedEndpoint = "malformed-endpoint", Warning,
         summary: "a broker registration has a malformed endpoint",
-        impact: "not migrated; brokers register their listeners again at startup";
+        impact: "not migrated; brokers register their listeners again at startup",
+        fix_detail: "check `advertised.listeners` in that broker's file. No action is needed if it is correct";
     UnsupportedCertificate = "unsupported-certificate", Blocker(ByCode),
         summary: "a broker has a certificate that kraft-bridge controllers cannot verify",
         impact: "TLS connections between the controllers and this broker would fail",

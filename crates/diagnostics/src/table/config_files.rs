@@ -67,7 +67,8 @@ macro_rules! config_files { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "the broker could no longer register",
         fix: "give the controller an unused node.id, here and in controller.quorum.voters",
         file_check: FileCheck::Topology;
-    LogDirsMissing = "log-dirs-missing", Blocker(Never("log.dirs must be set")),
+    LogDirsMissing = "log-dirs-missing",
+        Blocker(Never("Kafka's default directory is in /tmp, where the metadata log can be deleted")),
         summary: "a configuration file does not set log.dirs",
         impact: "the metadata log contains all credentials and must survive a reboot",
         fix: "set log.dirs to a persistent directory",

@@ -22,6 +22,8 @@ macro_rules! configs { ($($earlier:tt)*) => { codes! { $($earlier)*
     TopicConfigDropped = "topic-config-dropped", Warning,
         summary: "the target release no longer supports a topic config",
         impact: "not migrated, and a tool that still sets it fails with INVALID_CONFIG",
+        fix_detail: "remove the key from the tools that create or alter topics. To keep a limit on timestamps, \
+            set message.timestamp.before.max.ms and message.timestamp.after.max.ms",
         note: "Kafka 4.0 removed `message.format.version`, `message.downconversion.enable` and \
             `message.timestamp.difference.max.ms`";
     OrphanedTopicConfig = "orphaned-topic-config", Info,
@@ -34,6 +36,7 @@ macro_rules! configs { ($($earlier:tt)*) => { codes! { $($earlier)*
     UnknownConfig = "unknown-config", Warning,
         summary: "the target release does not define a config",
         impact: "counted as not migrated: Kafka ignores such keys, and only a plug-in can use them",
+        fix_detail: "unless a plugin reads the key, correct its name or delete it with kafka-configs.sh",
         note: "dynamic configs are still written to the metadata log. Kafka 4.3 and later drop those of topics, \
             and `verify` then reports a difference";
     ConfigValueTooLong = "config-value-too-long", Blocker(INVALID_LOG),
@@ -42,7 +45,9 @@ macro_rules! configs { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "shorten or delete the value with kafka-configs.sh";
     ConfigValueNotText = "config-value-not-text", Warning,
         summary: "a config is stored as an unquoted value, which Kafka cannot read",
-        impact: "migrated as a string";
+        impact: "migrated as a string",
+        fix_detail: "check the value, because it takes effect in KRaft mode. If it is wrong, put the intended \
+            value in quotes in the znode, or remove it";
     InvalidBrokerId = "invalid-broker-id", Blocker(ByCode),
         summary: "a broker config znode is not named after a broker id",
         impact: "its configs cannot be migrated",
@@ -103,19 +108,26 @@ macro_rules! configs { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_omission: true;
     FractionalQuota = "fractional-quota", Warning,
         summary: "a quota is not an integer, so ZooKeeper-mode brokers cannot apply it",
-        impact: "migrated unchanged; KRaft stores quotas as floating-point numbers";
+        impact: "migrated unchanged; KRaft stores quotas as floating-point numbers",
+        fix_detail: "if the quota is intended, set an integer with kafka-configs.sh. Otherwise delete it";
     UnknownQuota = "unknown-quota", Warning,
         summary: "a quota is not valid for its entity type",
         impact: "not migrated",
+        impact_detail: "the limit is not enforced",
+        fix_detail: "if you need the limit, set a quota that this entity type supports with kafka-configs.sh. \
+            Otherwise no action is needed",
         is_omission: true;
     IgnoredQuota = "ignored-quota", Warning,
         summary: "brokers ignore quotas whose user name is not escaped as Kafka escapes it",
         impact: "not migrated",
+        impact_detail: "these clients remain without this limit",
         fix: "to enforce these quotas, set them with kafka-configs.sh",
         is_omission: true;
     NoncanonicalName = "noncanonical-name", Warning,
         summary: "a znode's name is not escaped as Kafka's tools escape it",
-        impact: "treated as a znode of the entity that brokers apply it to";
+        impact: "treated as a znode of the entity that brokers apply it to",
+        fix_detail: "no action is needed if the entity in the finding is the intended one. Otherwise delete \
+            the znode with zookeeper-shell.sh";
     ConflictingZnodes = "conflicting-znodes", Blocker(ByCode),
         summary: "two znodes contain different values for one entity",
         impact: "each broker uses the values that it reads last",

@@ -3,7 +3,8 @@
 macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Containers", DEFAULT:
 
-    DataNotOnVolume = "data-not-on-volume", Blocker(Never("the migration replaces the container")),
+    DataNotOnVolume = "data-not-on-volume",
+        Blocker(Never("the migration replaces the container, which deletes the broker's messages")),
         summary: "a log directory is on no volume that outlives its container",
         impact: "the broker's messages would be lost",
         fix: "do not recreate the container or delete the pod. For Docker's writable layer, run `docker stop -t \
@@ -25,11 +26,13 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "its new container, and others that are modeled on it, would run with those ids",
         fix: "restart that container from its definition, and run `kraft-bridge plan --refresh PLAN`. Accept this \
             blocker if the ids are intended";
-    ComposeUnsupported = "compose-unsupported", Blocker(Never("the project must be changed first")),
+    ComposeUnsupported = "compose-unsupported",
+        Blocker(Never("kraft-bridge could not recreate the containers as they are defined")),
         summary: "the Compose project uses a feature that kraft-bridge cannot preserve",
         impact: "a recreated container could lose its data, its address or its phase",
         fix: "change the Compose file as the finding describes, and run `docker compose up -d`";
-    ComposeFileDiffers = "compose-file-differs", Blocker(Never("the container would be recreated differently")),
+    ComposeFileDiffers = "compose-file-differs",
+        Blocker(Never("a recreated broker could start without its data or its address")),
         summary: "a container differs from its definition in the Compose files",
         impact: "the recreated container would have other data, ports or settings",
         fix: "export the variables with which you run `docker compose`, and undo or apply the edits that the \
@@ -55,7 +58,8 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "no leader is elected while it is down, and its volume has the only copy of the quorum's log",
         fix: "before `apply`, create a new plan while all brokers run. Omit `--controller` for a StatefulSet, or \
             pass it three times for Compose";
-    BrokerOnLoopback = "broker-on-loopback", Blocker(Never("the controllers could not take over")),
+    BrokerOnLoopback = "broker-on-loopback",
+        Blocker(Never("the broker would have no controller after the takeover")),
         summary: "a broker advertises a loopback address to the other nodes",
         impact: "a controller in another container cannot connect to the broker",
         fix: "plan with `--method offline`, or first give the broker an inter-broker listener with the name of its \

@@ -3,7 +3,8 @@
 macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Kubernetes", DEFAULT:
 
-    KubernetesPermissionMissing = "kubernetes-permission-missing", Blocker(Never("a step would fail")),
+    KubernetesPermissionMissing = "kubernetes-permission-missing",
+        Blocker(Never("Kubernetes would deny a step, and a stopped broker could stay down")),
         summary: "kubectl's user lacks a permission in the namespace",
         impact: "a run could fail while a broker is stopped, and the StatefulSet was not checked",
         fix: "bind the Role in packaging/kubernetes/role.yaml to the user";
@@ -30,7 +31,8 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "some pods do not have the StatefulSet's current template",
         impact: "Kubernetes may restart them, and their volumes and settings may differ from the template's",
         fix: "complete the rollout, and run `kraft-bridge plan --refresh`";
-    StatefulSetUnsupported = "statefulset-unsupported", Blocker(Never("a step would fail")),
+    StatefulSetUnsupported = "statefulset-unsupported",
+        Blocker(Never("a run could stop a broker and be unable to start it or its controllers")),
         summary: "the replicas, a claim or the controllers' names do not fit the plan",
         impact: "a node could not be checked or started",
         fix: "correct the object that the finding names";

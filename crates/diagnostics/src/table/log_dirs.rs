@@ -3,7 +3,8 @@
 macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Broker log directories", DEFAULT:
 
-    BrokerRunning = "broker-running", Blocker(Never("the broker must be stopped first")),
+    BrokerRunning = "broker-running",
+        Blocker(Never("changing the files of a running broker can corrupt its logs")),
         summary: "a log directory is locked by a running Kafka process",
         impact: "the directory cannot be changed",
         fix: "shut the broker down cleanly, then run this command again",
@@ -17,7 +18,8 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "the marker is removed, so the next start recovers the logs, which can take long. With the marker, \
             retention would have deleted recent records",
         fix: "do not restore .kafka_cleanshutdown, and do not interrupt the recovery";
-    MetaPropertiesMissing = "meta-properties-missing", Blocker(INVALID_DIRECTORY),
+    MetaPropertiesMissing = "meta-properties-missing",
+        Blocker(Never("the broker could serve the replicas of another broker or cluster")),
         summary: "a log directory has replicas, but no meta.properties",
         impact: "the owner of the replicas is unknown",
         fix: "if you are sure that they belong to this broker, create the file with version=0 and \
@@ -30,30 +32,36 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
             check that log.dirs is unchanged and each disk is mounted. Accept this blocker only if the \
             directory is this broker's, or replaces a lost disk",
         note: "Kafka 0.8.2 writes no `meta.properties`, so `prepare-broker --apply` creates it";
-    MalformedMetaProperties = "malformed-meta-properties", Blocker(INVALID_DIRECTORY),
+    MalformedMetaProperties = "malformed-meta-properties",
+        Blocker(Never("the broker could serve the replicas of another broker or cluster")),
         summary: "a meta.properties file is malformed or has an unsupported version",
         impact: "the owner of the directory is unknown",
         fix: "restore the file, with the same version, broker.id and cluster.id as in the other log \
             directories";
-    NodeIdMismatch = "node-id-mismatch", Blocker(INVALID_DIRECTORY),
+    NodeIdMismatch = "node-id-mismatch",
+        Blocker(Never("the broker would serve another node's replicas as its own")),
         summary: "a log directory belongs to another node",
         impact: "Kafka will not start with this directory",
         fix: "correct log.dirs or node.id";
-    ClusterIdMismatch = "cluster-id-mismatch", Blocker(INVALID_DIRECTORY),
+    ClusterIdMismatch = "cluster-id-mismatch",
+        Blocker(Never("the broker would treat that cluster's replicas as strays, or serve them as its own")),
         summary: "a log directory belongs to another cluster",
         impact: "Kafka will not start with this directory",
         fix: "correct log.dirs or --from";
-    DirectoryIdReserved = "directory-id-reserved", Blocker(INVALID_DIRECTORY),
+    DirectoryIdReserved = "directory-id-reserved",
+        Blocker(Never("KRaft gives the reserved ids special meanings, such as a lost directory")),
         summary: "a log directory has a reserved directory.id",
         impact: "Kafka will not start with this directory",
         fix: "remove the directory.id line from the file";
-    DuplicateDirectoryId = "duplicate-directory-id", Blocker(INVALID_DIRECTORY),
+    DuplicateDirectoryId = "duplicate-directory-id",
+        Blocker(Never("the controller could not determine which replicas a failed directory has")),
         summary: "two log directories have the same directory.id",
         impact: "Kafka will not start with both directories",
         fix: "if the two directories contain different replicas, only the file was copied: delete the \
             directory.id line in one of them. If they contain the same replicas, remove the outdated copy \
             from log.dirs";
-    VoterDirectoryIdDiffers = "voter-directory-id-differs", Blocker(INVALID_DIRECTORY),
+    VoterDirectoryIdDiffers = "voter-directory-id-differs",
+        Blocker(Never("the quorum would lack this voter, and might not elect a leader")),
         summary: "a controller's directory.id is not the one that the metadata log lists",
         impact: "the node would not join the quorum",
         fix: "if `migrate` wrote this metadata log, set directory.id in meta.properties to the voter's. If \
@@ -66,7 +74,8 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
             __cluster_metadata-0 and bootstrap.checkpoint from the host where `migrate` ran. Then run \
             prepare-broker again",
         is_inconclusive: true;
-    ForeignDirectory = "foreign-directory", Blocker(INVALID_DIRECTORY),
+    ForeignDirectory = "foreign-directory",
+        Blocker(Never("Kafka loads every subdirectory as a partition, and exits if it cannot")),
         summary: "a directory name is not a valid partition name",
         impact: "Kafka will fail to start",
         fix: "move it out of the log directory. If its name starts with .kraft-bridge, rerun the \
@@ -83,7 +92,8 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "the log is kept",
         fix: "if brokers have run with it, it is the cluster's metadata: leave it in place. Move it away on \
             every controller and migrate again only if no broker has, or if the old cluster has run since";
-    MalformedMetadataLog = "malformed-metadata-log", Blocker(INVALID_DIRECTORY),
+    MalformedMetadataLog = "malformed-metadata-log",
+        Blocker(Never("the broker would start with the outdated metadata log")),
         summary: "the metadata log is a link, or contains a subdirectory",
         impact: "the log cannot be moved aside",
         fix: "move the subdirectory elsewhere";
@@ -102,19 +112,23 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         note: "accepting this blocker deletes nothing, but followers may then truncate or stop replicating. \
             Before you migrate again, stop all controllers and empty all of their directories; on a node \
             that is also a broker, remove only `__cluster_metadata-0` and `bootstrap.checkpoint`";
-    MalformedPartitionMetadata = "malformed-partition-metadata", Blocker(INVALID_DIRECTORY),
+    MalformedPartitionMetadata = "malformed-partition-metadata",
+        Blocker(Never("every replica in that log directory would be offline")),
         summary: "a partition.metadata file is malformed",
         impact: "Kafka would mark the whole log directory as failed",
         fix: "remove the file, then run this command again";
-    TopicIdDiffers = "topic-id-differs", Blocker(INVALID_DIRECTORY),
+    TopicIdDiffers = "topic-id-differs",
+        Blocker(Never("the broker would replace the replica with an empty one")),
         summary: "a replica has a different topic id than the source",
         impact: "Kafka would treat the replica as a stray",
         fix: RESOLVE_TOPIC_ID;
-    TopicIdWithoutSource = "topic-id-without-source", Blocker(INVALID_DIRECTORY),
+    TopicIdWithoutSource = "topic-id-without-source",
+        Blocker(Never("the broker would replace the replica with an empty one")),
         summary: "a replica has a topic id, but the source has none",
         impact: "Kafka would treat the replica as a stray",
         fix: RESOLVE_TOPIC_ID;
-    DuplicateReplicaDirectory = "duplicate-replica-directory", Blocker(INVALID_DIRECTORY),
+    DuplicateReplicaDirectory = "duplicate-replica-directory",
+        Blocker(Never("kraft-bridge cannot determine which copy has the current messages")),
         summary: "a replica exists in two log directories",
         impact: "Kafka will not start with both copies",
         fix: "keep the one that the broker served last (it has the newest segment files and may be the \
@@ -182,12 +196,14 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
             this command again before any broker starts",
         note: "of several stray directories, keep the one that the broker served last: it has the newest \
             segment files";
-    ReplicaIncomplete = "replica-incomplete", Blocker(INVALID_DIRECTORY),
+    ReplicaIncomplete = "replica-incomplete",
+        Blocker(Never("committed messages would be lost on all replicas if this one is elected")),
         summary: "a replica lacks committed records",
         impact: "it may be elected, and the other replicas would truncate to match it",
         fix: "before any broker starts, move this directory out of the log directory, and copy the \
             partition's directory from a broker on which it passes this check";
-    ReplicaNotChecked = "replica-not-checked", Blocker(Never("--check-offsets needs the recorded offsets")),
+    ReplicaNotChecked = "replica-not-checked",
+        Blocker(Never("an incomplete replica could pass the check, and become the leader")),
         summary: "the committed offset of a partition is unknown",
         impact: "the replica was not checked",
         fix: "pass the files that `kraft-bridge step record-offsets` wrote on all brokers after the last \
@@ -234,7 +250,8 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
     GroupLeftoversRemoved = "group-leftovers-removed", Warning,
         summary: "an earlier revert has left records of a consumer, share or streams group",
         impact: "the preparation of the broker removes them, and neither --undo nor a rollback restores them. \
-            Committed offsets are kept. The broker logs errors about missing index files, and rebuilds them";
+            Committed offsets are kept. The broker logs errors about missing index files, and rebuilds them",
+        fix_detail: "no action is needed; the broker's errors about those index files are expected";
     GroupLeftoversNotChecked = "group-leftovers-not-checked", Warning,
         summary: "a replica of a coordinator's topic could not be read",
         impact: "records that an earlier revert has left were not searched in it",

@@ -88,10 +88,17 @@ macro_rules! codes {
 }
 
 const INVALID_LOG: Accept = Never("Kafka could not start from the resulting metadata log");
-const INVALID_DIRECTORY: Accept = Never("the log directory must be fixed first");
-const ONLINE: Accept = Never("the commands that report it have no override");
-const VERIFY_ONLY: Accept = Never("only `verify` reports it");
+const STALE_ZOOKEEPER: Accept = Never("ZooKeeper would lack committed metadata, which a rollback needs");
+const UNCONTROLLED_BROKER: Accept = Never("the broker would have no controller after the takeover");
+const UNREADY_VOTER: Accept = Never("this voter might not continue the migration if it became the leader");
+const UNCHECKED_DATA: Accept = Never(
+    "a loss would go unnoticed. To skip partitions or groups, add `messages TOPIC-*` or `groups NAME` to \
+     the file for `verify --ignore`",
+);
 
+const TAKEOVER_WAITS: &str = "the takeover does not start, and ZooKeeper remains the source of truth";
+const NO_WRITES: &str = "the controllers write nothing to ZooKeeper, so the migration does not advance";
+const ZNODES_KEPT: &str = "`cleanup` deletes nothing";
 const RESUBMIT: &str = "after the migration, submit the request again with a tool that uses \
     --bootstrap-server";
 const SET_AUTHORIZER: &str = "set \

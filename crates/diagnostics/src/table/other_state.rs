@@ -11,10 +11,14 @@ macro_rules! other_state { ($($earlier:tt)*) => { codes! { $($earlier)*
     MalformedConsumerOffset = "malformed-consumer-offset", Warning,
         summary: "a ZooKeeper-based consumer offset is malformed",
         impact: "omitted from the output of `kraft-bridge tool offsets`",
+        fix_detail: "if the group is still in use, set its offset for this partition with \
+            `kafka-consumer-groups.sh --reset-offsets`",
         is_omission: true;
     FinalizedFeatures = "finalized-features", Warning,
         summary: "features were finalized in ZooKeeper mode",
-        impact: "not migrated; the target release defines its own features";
+        impact: "not migrated; the target release defines its own features",
+        fix_detail: "after the migration, check the feature levels with `kafka-features.sh --bootstrap-server \
+            HOST:PORT describe`";
     NoProducerIds = "no-producer-ids", Warning,
         summary: "transactions have been used, but no producer id block is recorded",
         impact: "producer ids will restart at 0",
@@ -54,6 +58,7 @@ macro_rules! other_state { ($($earlier:tt)*) => { codes! { $($earlier)*
     VendorZnodes = "vendor-znodes", Warning,
         summary: "znodes belong to another Kafka distribution",
         impact: "not migrated",
+        impact_detail: "Apache Kafka does not have the feature that uses them",
         fix: "if the feature is in use, replace it before the migration",
         is_omission: true;
 }}}

@@ -3,7 +3,7 @@
 macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Revert: metadata", REVERT:
 
-    RevertNotMigrated = "revert-not-migrated", Blocker(Never("ZooKeeper is still up to date")),
+    RevertNotMigrated = "revert-not-migrated", Blocker(Never("the current metadata in ZooKeeper could be lost")),
         summary: "the metadata log is not the cluster's source of truth",
         impact: "the revert would replace the metadata in ZooKeeper with an incomplete or outdated copy",
         fix: "run `kraft-bridge rollback` instead";
@@ -11,7 +11,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the chroot contains another cluster",
         impact: "the revert would delete that cluster's metadata",
         fix: "set zookeeper.connect in the old configuration files to this cluster's chroot, or to a new one";
-    RevertBrokersRunning = "revert-brokers-running", Blocker(Never("the brokers must be stopped first")),
+    RevertBrokersRunning = "revert-brokers-running",
+        Blocker(Never("a running broker would act on a partly written tree, and could change it")),
         summary: "a broker is registered in ZooKeeper",
         impact: "its metadata would be replaced while it runs",
         fix: "if the cluster is already reverted, nothing is left to do. Otherwise stop the broker, and wait \
@@ -32,7 +33,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "write a ZooKeeper-mode server.properties with its broker.id and pass it to --old-config, or add \
             the broker with `kraft-bridge plan --refresh PLAN`. If it is permanently gone, reassign its replicas, or \
             accept this blocker";
-    RevertOldConfig = "revert-old-config", Blocker(Never("the file must be fixed first")),
+    RevertOldConfig = "revert-old-config",
+        Blocker(Never("the brokers would fail in ZooKeeper mode after their directories have been reverted")),
         summary: "an old configuration file does not fit the cluster as it is now",
         impact: "the brokers would not use the reverted metadata, or could not read their logs",
         fix: "correct or remove the key that the finding names";
@@ -71,10 +73,14 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
             partition's last leader before its other replicas; without a plan, do so yourself";
     RevertConfigIgnored = "revert-config-ignored", Warning,
         summary: "the old release does not know a config or a quota",
-        impact: "it is written, but has no effect";
+        impact: "it is written, but has no effect",
+        fix_detail: "if you depend on the setting, revert to a release that has it. Otherwise no action is \
+            needed";
     RevertConfigDropped = "revert-config-dropped", Warning,
         summary: "ZooKeeper mode has no place for a setting, such as the configs of a group",
-        impact: "it is not written";
+        impact: "it is not written",
+        fix_detail: "if you depend on the setting, configure its equivalent in the clients or in the old \
+            configuration files";
     RevertMinIsrDefault = "revert-min-isr-default", Warning,
         summary: "the cluster-wide min.insync.replicas differs from an old configuration file",
         impact: "it is written as a dynamic default, which overrides the file",
@@ -90,7 +96,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
 
     "Revert: log directories", REVERT:
 
-    RevertExportLive = "revert-export-live", Blocker(Never("the controllers must be stopped first")),
+    RevertExportLive = "revert-export-live",
+        Blocker(Never("metadata that was committed after the export would be lost")),
         summary: "a controller was running during its export",
         impact: "the export may lack committed records, and is valid only for dry runs",
         fix: "stop all brokers and controllers, and run `kraft-bridge step export-metadata` again on every controller";
@@ -105,7 +112,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
             replicating",
         fix: "check that the exports are from the cluster's current controllers and were made after the last \
             shutdown";
-    RevertConfigDiffers = "revert-config-differs", Blocker(Never("the file must be fixed first")),
+    RevertConfigDiffers = "revert-config-differs",
+        Blocker(Never("the directories are reverted for the id and the log.dirs of the KRaft configuration")),
         summary: "the old configuration has another broker.id or other log directories than the KRaft one",
         impact: "the broker would not start, or would start without some of its replicas",
         fix: "pass this broker's own file as --old-config, and set its broker.id and log.dirs to the values in \
@@ -115,7 +123,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "it is not reverted, and the broker would start without its replicas",
         fix: "check that log.dirs lists every directory and that each disk is mounted. Accept this blocker \
             only if the disk is lost or was never used";
-    RevertDirectoryNotMovable = "revert-directory-not-movable", Blocker(INVALID_DIRECTORY),
+    RevertDirectoryNotMovable = "revert-directory-not-movable",
+        Blocker(Never("the files from KRaft mode would stay where the old broker loads them")),
         summary: "the files of a directory cannot be set aside",
         impact: "the directory cannot be reverted",
         fix: "replace it with a plain directory on the file system of its log directory, without \
@@ -136,7 +145,9 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     RevertReplicaSetAside = "revert-replica-set-aside", Warning,
         summary: "the metadata does not assign a replica directory to this broker",
         impact: "--apply sets its files aside. A broker in ZooKeeper mode would keep them, and could serve them \
-            as part of a new topic of that name";
+            as part of a new topic of that name",
+        fix_detail: "no action is needed if the topic was deleted or the replica was reassigned. Otherwise \
+            check that the export is from the cluster's current controllers";
     RevertNotInKraftMode = "revert-not-in-kraft-mode",
         Blocker(Never("messages written in ZooKeeper mode would be lost")),
         summary: "the broker last ran in ZooKeeper mode",
@@ -216,7 +227,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "`__consumer_offsets` contains a type of record that kraft-bridge does not know",
         impact: "the revert removes these records, so the state in them is lost",
         fix: "use a version of kraft-bridge that supports the brokers' release";
-    RevertUnconvertible = "revert-unconvertible", Blocker(Never("the old brokers would report no error to clients")),
+    RevertUnconvertible = "revert-unconvertible",
+        Blocker(Never("committed offsets or transactions would be lost without an error")),
         summary: "a coordinator's record can be neither read by the old release nor converted",
         impact: "the old brokers would serve the partition without its committed offsets or transactions",
         fix: "revert to a newer release, or use a version of kraft-bridge that supports the brokers' release";

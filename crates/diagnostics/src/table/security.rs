@@ -18,7 +18,9 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
         in_plan: Expected;
     AclsWithoutAuthorizer = "acls-without-authorizer", Warning,
         summary: "the cluster has ACLs, but the broker sets no authorizer",
-        impact: "migrated; they will be enforced as soon as a new configuration file sets an authorizer";
+        impact: "migrated; they will be enforced as soon as a new configuration file sets an authorizer",
+        fix_detail: "before you set an authorizer, check that these ACLs allow what your clients need. Without \
+            one, no action is needed";
     AuthorizerWithoutAcls = "authorizer-without-acls", Warning,
         summary: "the broker sets an authorizer, but no ACLs were found",
         impact: "no ACLs are migrated",
@@ -79,10 +81,13 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "remove the ACL with `kafka-acls.sh --remove`";
     InvalidClusterResourceName = "invalid-cluster-resource-name", Info,
         summary: "cluster ACLs have a resource name that never matches",
-        impact: "migrated unchanged; they still have no effect";
+        impact: "migrated unchanged; they still have no effect",
+        fix_detail: "if these ACLs should apply, add them again with `kafka-acls.sh --cluster`. Otherwise no \
+            action is needed";
     NonUserPrincipalAcl = "non-user-principal-acl", Info,
         summary: "ACLs have principals that are not of type User",
         impact: "migrated unchanged",
+        impact_detail: "they match only if the principal builder returns that type",
         fix: "keep the same principal builder in KRaft mode",
         note: "an online migration requires a `principal.builder.class` that serializes principals as \
             Kafka's default does";
@@ -92,10 +97,13 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
     LowScramIterations = "low-scram-iterations", Warning,
         summary: "a SCRAM credential has fewer iterations than Kafka's minimum",
         impact: "migrated unchanged",
+        impact_detail: "the password is easier to guess from the stored credential",
         fix: "set the password again";
     DefaultUserScramCredential = "default-user-scram-credential", Warning,
         summary: "a SCRAM credential is set for the default user",
         impact: "not migrated; no client can authenticate with it",
+        fix_detail: "no action is needed. If a client needs SCRAM, set a credential for its user name with \
+            kafka-configs.sh",
         is_omission: true;
     ScramWithOldLibrdkafka = "scram-with-old-librdkafka", Warning,
         summary: "the cluster has SCRAM users, and the target is Kafka 4",
@@ -114,5 +122,6 @@ macro_rules! security { ($($earlier:tt)*) => { codes! { $($earlier)*
         in_plan: Expected;
     TokenExpired = "token-expired", Info,
         summary: "a delegation token has expired",
-        impact: "not migrated";
+        impact: "not migrated",
+        impact_detail: "no client can authenticate with it";
 }}}

@@ -3,7 +3,8 @@
 macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Settings and plans", DEFAULT:
 
-    ConfigFileInvalid = "config-file-invalid", Blocker(Never("the file must be fixed first")),
+    ConfigFileInvalid = "config-file-invalid",
+        Blocker(Never("a node would stay down after its stop, or kraft-bridge could not connect to it")),
         summary: "a file of the plan is missing or invalid",
         impact: "the node would not start, and some checks of the file were skipped",
         fix: "correct the file, or run `kraft-bridge plan` again",
@@ -42,6 +43,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     ClassNotChecked = "class-not-checked", Warning,
         summary: "a plugin class is not part of Apache Kafka",
         impact: "not checked",
+        impact_detail: "the node does not start if the class is missing or incompatible",
         fix: "install it in the new release's libs directory on every node; `kraft-bridge rehearse` checks \
             that the installation on its own host can load it",
         file_check: FileCheck::Keys,
@@ -167,7 +169,9 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     CredentialsRejected = "credentials-rejected", Blocker(ByCode),
         summary: "a listener would reject the protocol, mechanism or credentials of a node or of kraft-bridge",
         impact: "the connection would fail during the migration",
-        fix: "make the two files agree";
+        fix: "make the two files agree",
+        fix_detail: "the finding names the client's key. Give it a protocol, a mechanism and credentials that \
+            the listener accepts, or change the listener";
     CertificateRejected = "certificate-rejected", Blocker(ByCode),
         summary: "a certificate is not trusted, or does not name the host that its peers connect to",
         impact: "the TLS handshake would fail during the migration",
@@ -181,17 +185,22 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     ConnectionNotChecked = "connection-not-checked", Warning,
         summary: "credentials could not be checked",
         impact: "not checked",
+        impact_detail: "if they are wrong, the connection fails during the migration",
         fix: "check them by hand; `kraft-bridge rehearse` tries those of the final files",
         is_inconclusive: true;
     ValueNotChecked = "value-not-checked", Warning,
         summary: "a value comes from a config provider that kraft-bridge cannot read",
         impact: "not checked",
+        impact_detail: "if the provider cannot resolve it, the node does not start or uses the reference as \
+            the value",
         fix: "check that the node's process can resolve it",
         file_check: FileCheck::Stores,
         is_inconclusive: true;
     NotCheckedHere = "not-checked-here", Info,
         summary: "a store or a config provider's value is not available on this host",
         impact: "not checked here; `apply` checks it on the host",
+        fix_detail: "no action is needed if `apply` runs tasks on that host. Otherwise check there that \
+            Kafka's user can read the file",
         file_check: FileCheck::Stores,
         is_inconclusive: true;
     ProgramNotChecked = "program-not-checked", Warning,
@@ -203,7 +212,8 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a program that only a rollback, a revert or an undo needs cannot start",
         impact: "this run does not need the program, but cannot be reversed without it",
         fix: "install or repair the program, unless the check failed because a host was unreachable";
-    PlanForOtherCluster = "plan-for-other-cluster", Blocker(Never("the plan describes other brokers")),
+    PlanForOtherCluster = "plan-for-other-cluster",
+        Blocker(Never("the run would restart the brokers with another cluster's id and settings")),
         summary: "the cluster id differs from the plan's",
         impact: "the plan does not describe this cluster",
         fix: "check zookeeper.connect and --from, or run `kraft-bridge plan` again",

@@ -21,11 +21,15 @@ macro_rules! topics { ($($earlier:tt)*) => { codes! { $($earlier)*
             delete partition.metadata from the replicas; they get new ids and keep their messages";
     IllegalTopicName = "illegal-topic-name", Warning,
         summary: "a topic name is invalid",
-        impact: "migrated unchanged; most tools will reject the topic name";
+        impact: "migrated unchanged; most tools will reject the topic name",
+        fix_detail: "before the migration, copy the messages that you need to a topic with a valid name, and \
+            delete this topic";
     TopicNamesCollide = "topic-names-collide", Info,
         summary: "topic names differ only in dots and underscores",
         impact: "migrated unchanged; their metric names collide, so a Java consumer that reads both topics \
-            can fail";
+            can fail",
+        fix_detail: "no action is needed, unless one consumer reads both topics. In that case, use a consumer \
+            for each";
     ReservedTopicName = "reserved-topic-name", Blocker(Never("brokers could not start with this topic")),
         summary: "a topic has the name of the KRaft metadata log",
         impact: "its brokers would fail in KRaft mode",
@@ -38,7 +42,9 @@ macro_rules! topics { ($($earlier:tt)*) => { codes! { $($earlier)*
             delete the znode";
     PartitionNumbersWithGaps = "partition-numbers-with-gaps", Warning,
         summary: "a topic's partition ids are not consecutive from 0",
-        impact: "migrated unchanged; clients may try to use partitions that do not exist";
+        impact: "migrated unchanged; clients may try to use partitions that do not exist",
+        fix_detail: "if a broker has directories for the missing partitions, restore their assignment in the \
+            topic's znode. Otherwise copy the messages to a new topic";
     DeletionMarkerIgnored = "deletion-marker-ignored", Blocker(ByCode),
         summary: "a topic is marked for deletion, but may still be in use",
         impact: "the topic and its messages would not be migrated",
@@ -86,7 +92,9 @@ macro_rules! topics { ($($earlier:tt)*) => { codes! { $($earlier)*
             has a directory for them";
     IsrOutsideReplicas = "isr-outside-replicas", Warning,
         summary: "the ISR contains a broker that is not a replica",
-        impact: "migrated without that broker in the ISR";
+        impact: "migrated without that broker in the ISR",
+        fix_detail: "check with `kafka-topics.sh --describe` that the ISR also contains a replica. If so, no \
+            action is needed";
     IsrEmpty = "isr-empty", Warning,
         summary: "no replica is in sync",
         impact: "migrated unchanged; the partition stays offline until an unclean leader election, which \
@@ -99,7 +107,9 @@ macro_rules! topics { ($($earlier:tt)*) => { codes! { $($earlier)*
     LeaderNotInIsr = "leader-not-in-isr", Warning,
         summary: "the leader is not in the ISR",
         impact: "migrated without a leader; an ISR member will be elected, and messages that only the old \
-            leader has will be lost";
+            leader has will be lost",
+        fix_detail: "before the migration, start the brokers in the ISR, and wait until `kafka-topics.sh \
+            --describe` shows one of them as the leader";
     PartitionWithoutState = "partition-without-state", Warning,
         summary: "no leader was ever elected",
         impact: "migrated with all replicas in the ISR and leader epoch 0",
@@ -110,6 +120,7 @@ macro_rules! topics { ($($earlier:tt)*) => { codes! { $($earlier)*
     ReassignmentOutsideReplicas = "reassignment-outside-replicas", Warning,
         summary: "a reassignment adds or removes a broker that is not a replica",
         impact: "migrated unchanged",
+        impact_detail: "the reassignment may never complete",
         fix: "if it does not complete, cancel it with `kafka-reassign-partitions.sh --cancel`";
     ReassignmentInProgress = "reassignment-in-progress", Info,
         summary: "a reassignment is in progress",
@@ -124,13 +135,17 @@ macro_rules! topics { ($($earlier:tt)*) => { codes! { $($earlier)*
     PendingReassignment = "pending-reassignment", Warning,
         summary: "a reassignment request is pending",
         impact: "not migrated",
+        impact_detail: "the requested replicas are not assigned",
         fix: RESUBMIT;
     PendingElection = "pending-election", Warning,
         summary: "a preferred leader election is pending",
         impact: "not migrated",
+        impact_detail: "the requested leaders are not elected",
         fix: RESUBMIT;
     MalformedRequest = "malformed-request", Warning,
         summary: "an admin request is malformed",
         impact: "not migrated; Kafka ignores it too",
+        fix_detail: "if the reassignment or election is still needed, submit it again with a tool that uses \
+            --bootstrap-server",
         is_omission: true;
 }}}

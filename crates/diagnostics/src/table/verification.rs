@@ -3,21 +3,31 @@
 macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Metadata comparison", DEFAULT:
 
-    OpenTransaction = "open-transaction", Blocker(VERIFY_ONLY),
+    OpenTransaction = "open-transaction",
+        Blocker(Never("the comparison would omit the records of that transaction")),
         summary: "the metadata log ends inside a transaction",
         impact: "not compared",
+        impact_detail: "the records of the transaction have not taken effect, so the verdict cannot be \
+            `equal`",
         fix: "compare again after a controller has become active and ended or aborted the transaction";
-    MigrationNotStarted = "migration-not-started", Blocker(VERIFY_ONLY),
+    MigrationNotStarted = "migration-not-started",
+        Blocker(Never("a stale copy could be mistaken for a completed migration")),
         summary: "the metadata log is in the pre-migration state",
         impact: "not compared",
-        fix: "do not start Kafka 4 on this log, because it would treat the log as the cluster's metadata";
-    NotSettled = "not-settled", Blocker(VERIFY_ONLY),
+        impact_detail: "ZooKeeper is still the source of truth, and a copy in the log may be stale",
+        fix: "do not start Kafka 4 on this log, because it would treat the log as the cluster's metadata",
+        fix_detail: "compare again when `kraft-bridge status` shows the phase dual-write";
+    NotSettled = "not-settled",
+        Blocker(Never("it may be a real difference. To skip the entity, add it to the file for `verify \
+            --ignore`")),
         summary: "a difference changed on every read",
         impact: "not compared",
+        impact_detail: "the difference may be real or only lag, so the verdict cannot be `equal`",
         fix: "check that the active controller's writes to ZooKeeper are keeping up, then compare again";
-    NothingCompared = "nothing-compared", Blocker(VERIFY_ONLY),
+    NothingCompared = "nothing-compared", Blocker(Never("a wrong chroot would pass as a verified migration")),
         summary: "ZooKeeper contains no metadata of the kinds to compare",
         impact: "not compared",
+        impact_detail: "the report is no evidence that the migration is correct",
         fix: "check the source, its chroot and --only";
     KraftNotAuthoritative = "kraft-not-authoritative", Warning,
         summary: "the metadata log is only a copy",
@@ -35,7 +45,8 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "compare with the live quorum or a newer copy of the log";
     ClusterIdUnknown = "cluster-id-unknown", Info,
         summary: "ZooKeeper or the metadata log has no cluster id",
-        impact: "the cluster id cannot confirm that ZooKeeper and the log belong to the same cluster";
+        impact: "the cluster id cannot confirm that ZooKeeper and the log belong to the same cluster",
+        fix_detail: "check that --from and --target belong to the same cluster";
     ConfigWithoutTopic = "config-without-topic", Warning,
         summary: "KRaft has configs for a topic that does not exist",
         impact: "a new topic with this name would inherit them",
@@ -43,7 +54,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
     MessagesNotChecked = "messages-not-checked", Info,
         summary: "messages were not checked",
         impact: "this report covers metadata only",
-        note: "to check messages, pass the files from `record-offsets` with `--offsets`, and \
+        fix_detail: "to check messages, pass the files from `record-offsets` with `--offsets`, and \
             `--bootstrap-server`",
         is_inconclusive: true;
     StateMissing = "state-missing", Warning,
@@ -62,7 +73,8 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
             directories, run `kraft-bridge step prepare-broker --from SOURCE --config server.properties --apply` \
             on each broker to restore them, and then with --check-offsets instead of --apply, before any \
             broker starts";
-    PartitionNotMigrated = "partition-not-migrated", Blocker(VERIFY_ONLY),
+    PartitionNotMigrated = "partition-not-migrated",
+        Blocker(Never("its messages would be lost without notice. For a deleted topic, use `verify --ignore`")),
         summary: "a broker served a partition that the source does not contain",
         impact: "its messages are not served",
         fix: "keep its -stray directories: they contain its messages. If the topic was deleted on purpose, \
@@ -99,7 +111,9 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "consumers cannot read the older records",
         fix: "search the leader's log for the partition, and check its rsm.* and rlmm.* settings and the remote \
             segments. If the broker is still loading __remote_log_metadata, run the command again";
-    PartitionWithoutLeader = "partition-without-leader", Blocker(VERIFY_ONLY),
+    PartitionWithoutLeader = "partition-without-leader",
+        Blocker(Never("its messages cannot be checked while it is offline. To skip it, add `messages TOPIC-*` \
+            to the file for `verify --ignore`")),
         summary: "a partition has no leader",
         impact: "the partition is offline",
         fix: "start the brokers that were in its ISR, then verify again. An unclean election would lose \
@@ -120,42 +134,51 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "consumers cannot read them yet",
         fix: "wait until the ISR has at least min.insync.replicas members that have caught up, then verify \
             again";
-    ReplicaLeftIsr = "replica-left-isr", Blocker(VERIFY_ONLY),
+    ReplicaLeftIsr = "replica-left-isr",
+        Blocker(Never("the replica may have been damaged in the migration. To skip it, add `messages TOPIC-*` \
+            to the file for `verify --ignore`")),
         summary: "a replica that was in sync has left the ISR",
         impact: "the partition is under-replicated",
         fix: "verify again in a minute. If the replica does not rejoin, search that broker's log for the \
             partition";
-    NotAuthorized = "not-authorized", Blocker(VERIFY_ONLY),
+    NotAuthorized = "not-authorized", Blocker(UNCHECKED_DATA),
         summary: "the brokers denied a request of the data check",
         impact: "not checked",
+        impact_detail: "the partitions or groups in the finding may have lost messages or offsets",
         fix: "grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a \
             super user. Open transactions also require Read on their topics and Describe on all transactional ids";
-    RequestFailed = "request-failed", Blocker(VERIFY_ONLY),
+    RequestFailed = "request-failed", Blocker(UNCHECKED_DATA),
         summary: "a request of the data check failed",
         impact: "not checked",
+        impact_detail: "the partitions or groups in the finding may have lost messages or offsets",
         fix: "check that every broker is running and reachable at its advertised address, then verify again";
-    OffsetsNotRecorded = "offsets-not-recorded", Blocker(VERIFY_ONLY),
+    OffsetsNotRecorded = "offsets-not-recorded", Blocker(UNCHECKED_DATA),
         summary: "a broker's offsets were not recorded",
         impact: "not checked",
+        impact_detail: "the end offsets of its partitions before the migration are unknown",
         fix: "add that broker's offsets file from `kraft-bridge step record-offsets`. It cannot be recorded after the \
             broker has run in KRaft mode";
-    ReplicaNotRecorded = "replica-not-recorded", Blocker(VERIFY_ONLY),
+    ReplicaNotRecorded = "replica-not-recorded", Blocker(UNCHECKED_DATA),
         summary: "a replica is missing from its broker's recorded offsets",
         impact: "not checked",
+        impact_detail: "the end offset of the partition before the migration is unknown",
         fix: "a log directory was missing when the offsets were recorded; check log.dirs and that all disks \
             are mounted";
-    OffsetsRecordedLater = "offsets-recorded-later", Blocker(VERIFY_ONLY),
+    OffsetsRecordedLater = "offsets-recorded-later", Blocker(UNCHECKED_DATA),
         summary: "the recorded offsets are newer than the source",
         impact: "not checked",
+        impact_detail: "the source and the offsets do not describe the same shutdown",
         fix: "pass the source and the --offsets files that were both created after the last shutdown in \
             ZooKeeper mode";
-    OffsetsOutdated = "offsets-outdated", Blocker(VERIFY_ONLY),
+    OffsetsOutdated = "offsets-outdated", Blocker(UNCHECKED_DATA),
         summary: "the recorded offsets are older than the last shutdown",
         impact: "not checked",
+        impact_detail: "a loss of the messages that were written after the recording would go unnoticed",
         fix: "pass the --offsets files that were recorded after the last shutdown in ZooKeeper mode";
     DataNotChecked = "data-not-checked", Warning,
         summary: "a part of the data check could not run",
         impact: "not checked",
+        impact_detail: "a loss of messages or offsets in that part would go unnoticed",
         fix: "the check needs running brokers, and a principal with Describe on all topics and groups, \
             and DescribeConfigs and Read on topics. For offsets that were not recorded, use your \
             monitoring",
