@@ -9,7 +9,6 @@ mod presented;
 mod subject;
 #[cfg(test)]
 mod tests;
-mod verify;
 
 use std::path::PathBuf;
 
@@ -21,7 +20,6 @@ pub use load::{
 };
 pub use presented::{PresentedChainError, presented_chain};
 pub use subject::subject;
-pub use verify::{covers_host, distrust_reason};
 
 use crate::{FileRef, View};
 

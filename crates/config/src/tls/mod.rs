@@ -3,6 +3,7 @@
 mod error;
 mod identity;
 mod leaf;
+mod prediction;
 mod trust;
 
 use std::path::Path;
@@ -11,7 +12,8 @@ use std::sync::Arc;
 use error::invalid_store;
 pub use error::{TlsError, describe_tls_error};
 pub use identity::TlsIdentity;
-pub(crate) use leaf::Leaf;
+use leaf::Leaf;
+pub use prediction::{covers_host, distrust_reason};
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, aws_lc_rs};
 use tokio_rustls::rustls::pki_types::CertificateDer;

@@ -2,8 +2,9 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::SSL_KEYSTORE_LOCATION;
-use kraft_bridge_config::keystore::{covers_host, load_key_store, pem_certificates};
+use kraft_bridge_config::keystore::{load_key_store, pem_certificates};
 use kraft_bridge_config::legacy::advertised_endpoints;
+use kraft_bridge_config::tls::covers_host;
 use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, legacy_control_listener};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};

@@ -2,7 +2,8 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kraft_bridge_config::keystore::{distrust_reason, pem_certificates};
+use kraft_bridge_config::keystore::pem_certificates;
+use kraft_bridge_config::tls::distrust_reason;
 use rcgen::{ExtendedKeyUsagePurpose, SigningKey, date_time_ymd};
 use x509_cert::der::asn1::BitString;
 use x509_cert::der::{Decode, Encode};

@@ -1,6 +1,7 @@
 //! The certificate that one side of a connection presents to the other.
 
-use kraft_bridge_config::keystore::{covers_host, distrust_reason, pem_certificates, system_ca_certificates};
+use kraft_bridge_config::keystore::{pem_certificates, system_ca_certificates};
+use kraft_bridge_config::tls::{covers_host, distrust_reason};
 use kraft_bridge_diagnostics::{Code, Finding};
 
 use crate::check::stores::{Store, Stores};

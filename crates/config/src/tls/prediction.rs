@@ -8,8 +8,8 @@ use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{CertificateError, Error, RootCertStore};
 use webpki::KeyUsage;
 
-use super::common_name;
-use crate::tls::Leaf;
+use super::Leaf;
+use crate::keystore::common_name;
 
 /// Returns whether a certificate names `host`, as a subject alternative name or in its common name.
 pub fn covers_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
