@@ -27,7 +27,7 @@ type Commits = BTreeMap<String, BTreeMap<String, BTreeMap<PartitionId, Commit>>>
 pub(super) struct Commit {
     offset: Offset,
     /// Position in `__consumer_offsets`. The later commit wins, whichever transaction ends first.
-    written_at: Offset,
+    pub(super) written_at: Offset,
     /// Fixed expiry time, which only brokers with an inter-broker protocol before 2.1 write.
     pub(super) expires_at: Option<Timestamp>,
     pub(super) committed_at: Timestamp,

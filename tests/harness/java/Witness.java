@@ -67,6 +67,8 @@ public class Witness {
             case "remaining" -> remaining(arguments.get(0), arguments.get(1));
             // resume GROUP TOPIC: reads the records after the committed offsets as a group member
             case "resume" -> resume(arguments.get(0), arguments.get(1));
+            // join GROUP TOPIC: joins the group and leaves it, without a commit
+            case "join" -> join(arguments.get(0), arguments.get(1));
             // contents [REGEX …]: every record of every other topic
             case "contents" -> contents(arguments);
             // partitions: id of each topic, leader epoch and end offset of each partition
@@ -230,6 +232,15 @@ public class Witness {
             readToEnd(consumer, digests);
             consumer.commitSync();
             print(digests);
+        }
+    }
+
+    private void join(String group, String topic) {
+        try (var consumer = consumer(group)) {
+            consumer.subscribe(List.of(topic));
+            while (consumer.assignment().isEmpty()) {
+                consumer.poll(POLL);
+            }
         }
     }
 

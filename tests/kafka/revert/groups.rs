@@ -43,8 +43,21 @@ fn migrate(name: &str, brokers: usize) -> Migration {
     migration
 }
 
+/// Changes the group `idle` to the consumer protocol after its last commit.
+fn upgrade_idle_group(migration: &Migration) {
+    let clients = &migration.cluster.clients;
+    let settings = clients.settings("admin").with("group.protocol", "consumer");
+    settings.write(&clients.file("modern")).unwrap();
+    let calls = [
+        clients.witness("admin", "resume idle orders"),
+        clients.witness("modern", "join idle orders"),
+    ];
+    Tools::new(KAFKA_NEWEST).unwrap().run(&calls).unwrap();
+}
+
 /// Reverts the cluster while the groups run.
 fn revert_running_groups(migration: &Migration) {
+    upgrade_idle_group(migration);
     let _groups = Groups::start(&migration.cluster, Protocols::First).unwrap();
     let output = migration.run(REVERT, 1);
     assert!(output.contains("error[revert-group-running]") && !output.contains("group/plain"));
@@ -107,6 +120,11 @@ fn assert_groups_survive(migration: &Migration, load: Load) {
 
     groups.wait_for_progress().unwrap();
     assert!(!has_logged(migration, FAILED_LOAD));
+    assert!(
+        migration
+            .admin(Tool::Groups, "--describe --group idle")
+            .contains("orders")
+    );
     assert!(!migration.run("status plan", 0).contains("coordinator"));
     let result = load.finish().unwrap();
     result.assert_no_loss();
@@ -166,7 +184,7 @@ exec "#,
     );
     plan_again(&migration, "offline", "blocked-plan");
     let output = migration.run(&format!("{APPLY} --yes {ACCEPT_SETTINGS}"), 0);
-    assert!(output.contains("warning[group-leftovers-removed]"));
+    assert!(output.contains("warning[group-leftovers-removed]") && !output.contains("replica-copied"));
     classic.wait_for_progress().unwrap();
     drop(classic);
 
@@ -236,14 +254,20 @@ fn rollback_from_kafka_4_leaves_no_record_that_the_old_release_skips() {
 
     let settings = clients.settings("admin").with("group.protocol", "consumer");
     settings.write(&clients.file("modern")).unwrap();
-    let mut rejected = vec![clients.witness("modern", "resume modern orders")];
+    let assert_rejected = |call, reason: &str| {
+        let error = Tools::new(KAFKA_NEWEST).unwrap().run(&[call]).unwrap_err();
+        assert!(format!("{error:#}").contains(reason), "{error:#}");
+    };
+    assert_rejected(
+        clients.witness("modern", "join modern orders"),
+        "UnsupportedVersion",
+    );
     for feature in ["group", "share", "streams", "transaction"] {
         let upgrade = format!("upgrade --feature {feature}.version=1");
-        rejected.push(clients.admin(Tool::Features, &upgrade));
-    }
-    for call in rejected {
-        let error = Tools::new(KAFKA_NEWEST).unwrap().run(&[call]).unwrap_err();
-        println!("{error:#}");
+        assert_rejected(
+            clients.admin(Tool::Features, &upgrade),
+            "while a ZK migration is in progress",
+        );
     }
     drop(Groups::start(&migration.cluster, Protocols::Classic).unwrap());
     migration.run("rollback plan --apply", 0);

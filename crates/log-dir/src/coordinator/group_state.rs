@@ -13,6 +13,7 @@ use super::schemas::{
     GroupMetadataValue, GroupRecord, GroupType, decode, is_classic_member, is_closed_member, key_string,
     member_client,
 };
+use super::upgraded::GroupTombstones;
 use super::values::Versions;
 use crate::groups::{Commit, GroupReplay};
 use crate::records::{Record, RecordError};
@@ -25,6 +26,7 @@ const CLEANUP_DELAY_MS: i64 = 60 * 60 * 1000;
 #[derive(Debug, Default)]
 pub(super) struct GroupState {
     offsets: GroupReplay,
+    tombstones: GroupTombstones,
     /// Classic groups that have a protocol type.
     classic: BTreeMap<String, ClassicGroup>,
     /// Consumer, share and streams groups, which an old coordinator does not load.
@@ -63,6 +65,7 @@ impl GroupState {
     /// Applies the next record of the partition, which was written at `time`.
     pub(super) fn apply(&mut self, record: Record<'_>, time: Timestamp) -> Result<(), RecordError> {
         self.offsets.apply(record)?;
+        self.tombstones.apply(record)?;
         if record.is_control {
             return Ok(());
         }
@@ -142,6 +145,11 @@ impl GroupState {
         });
         (group.kind, group.changed_at) = (kind, changed_at);
         group
+    }
+
+    /// Returns [`GroupTombstones::upgraded`].
+    pub(super) fn upgraded(&self) -> BTreeSet<String> {
+        self.tombstones.upgraded(&self.offsets)
     }
 
     /// Returns the findings for the groups, and for the unknown records of the replica at `path`.

@@ -1,6 +1,6 @@
 //! Replays the replicas of the coordinators' topics, and collects what a revert would lose or change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Code, Finding};
@@ -27,6 +27,8 @@ pub(crate) struct Inspection {
     /// The findings, ordered by path.
     pub(crate) findings: Vec<Finding>,
     pub(crate) converted: ConvertedSegments,
+    /// The [`Conversion::upgraded_groups`] that `converted` is for.
+    pub(crate) upgraded_groups: BTreeSet<String>,
 }
 
 /// Reads every record of the replica in `directory`, and converts it without writing the result. `is_live` is true if
@@ -42,7 +44,18 @@ pub(crate) fn inspect_replica(
     is_live: bool,
 ) -> Result<Inspection, BrokerDirError> {
     let attempts = if is_live { LIVE_ATTEMPTS } else { 1 };
-    retry(attempts, directory, || inspect(topic, directory, conversion))
+    retry(attempts, directory, || {
+        let first = inspect(topic, directory, conversion)?;
+        if first.upgraded_groups.is_empty() {
+            return Ok(first);
+        }
+        // Only the end of the log shows which tombstones change.
+        inspect(
+            topic,
+            directory,
+            &conversion.with_upgraded_groups(&first.upgraded_groups),
+        )
+    })
 }
 
 fn inspect(
@@ -83,7 +96,11 @@ fn inspect(
         )
     }));
     findings.sort_by_cached_key(|finding| (finding.path.clone(), finding.code));
-    Ok(Inspection { findings, converted })
+    Ok(Inspection {
+        findings,
+        converted,
+        upgraded_groups: groups.upgraded(),
+    })
 }
 
 /// Counts the reader's batch if it has a `new` content, or follows such a batch in its segment.

@@ -16,7 +16,9 @@ use kraft_bridge_protocol::wire::{Reader, Wire};
 
 use super::inspection::{LIVE_ATTEMPTS, for_each_batch, retry};
 use super::schemas::{GroupRecord, key_string};
+use super::upgraded::GroupTombstones;
 use super::{Conversion, CoordinatorTopic, convert_segment, inspect_replica};
+use crate::groups::GroupReplay;
 use crate::readers::read_all;
 use crate::records::{self, Record};
 use crate::segments::SegmentFile;
@@ -30,17 +32,25 @@ const REMOVAL: Conversion = Conversion {
     release: ZkRelease::NEWEST,
     now: Timestamp(0),
     offsets_retention: Duration::ZERO,
+    upgraded_groups: BTreeSet::new(),
 };
 
 /// The leftovers in one broker's log directories.
 #[derive(Debug, Default)]
 pub struct Leftovers {
-    /// The groups that have a record without a tombstone.
-    groups: BTreeSet<String>,
+    groups: Groups,
     /// The replicas with such records.
     replicas: Vec<Replica>,
     /// The findings about replicas that could not be read.
     unreadable: Vec<Finding>,
+}
+
+#[derive(Debug, Default)]
+struct Groups {
+    /// Those that have a record of Kafka 4 without a tombstone.
+    live: BTreeSet<String>,
+    /// Those whose offsets precede the tombstone of their classic group.
+    upgraded: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -58,16 +68,19 @@ impl Leftovers {
         unread.retain(|replica| !samples.without_leftovers.contains(&replica.path));
         let Ok(results) = read_all(&unread, |replica| {
             let groups = retry(LIVE_ATTEMPTS, &replica.path, || {
-                live_groups(replica.topic, &replica.path)
+                read_groups(replica.topic, &replica.path)
             });
             Ok::<_, Infallible>(groups)
         });
         let mut leftovers = Leftovers::default();
         for (replica, result) in unread.into_iter().zip(results) {
             match result {
-                Ok(groups) if groups.is_empty() => drop(samples.without_leftovers.insert(replica.path)),
+                Ok(groups) if groups.live.is_empty() && groups.upgraded.is_empty() => {
+                    samples.without_leftovers.insert(replica.path);
+                }
                 Ok(groups) => {
-                    leftovers.groups.extend(groups);
+                    leftovers.groups.live.extend(groups.live);
+                    leftovers.groups.upgraded.extend(groups.upgraded);
                     leftovers.replicas.push(replica);
                 }
                 Err(error) => {
@@ -86,10 +99,17 @@ impl Leftovers {
         } else {
             Code::GroupLeftovers
         };
-        let groups = self
-            .groups
-            .iter()
-            .map(|id| code.summary_at(format!("group/{id}")));
+        let Groups { live, upgraded } = &self.groups;
+        let groups = live.union(upgraded).map(|id| {
+            let finding = code.summary_at(format!("group/{id}"));
+            if will_remove || live.contains(id) {
+                return finding;
+            }
+            finding.with_advice(
+                "Kafka 4 would return none of the group's committed offsets",
+                "let a consumer join the group once, or create a new plan with `--method offline`",
+            )
+        });
         groups.chain(self.unreadable.iter().cloned()).collect()
     }
 
@@ -106,14 +126,18 @@ impl Leftovers {
             segments,
         } in &self.replicas
         {
-            let changed = inspect_replica(*topic, path, &REMOVAL, false)?.converted;
+            let inspection = inspect_replica(*topic, path, &REMOVAL, false)?;
+            let (changed, removal) = (
+                inspection.converted,
+                REMOVAL.with_upgraded_groups(&inspection.upgraded_groups),
+            );
             for segment in segments
                 .iter()
                 .filter(|segment| changed.contains_key(&segment.path))
             {
                 let copy = sibling(&segment.path, TEMPORARY_SUFFIX);
                 files.write_like(&copy, &segment.path, &|out| {
-                    convert_segment(*topic, &segment.path, &REMOVAL, out)
+                    convert_segment(*topic, &segment.path, &removal, out)
                 })?;
                 let indexes = segment.index_names()?.into_iter().map(|name| path.join(name));
                 files.remove(&Vec::from_iter(indexes))?;
@@ -137,15 +161,19 @@ fn group_replicas(directory: &LogDir) -> impl Iterator<Item = Replica> {
     })
 }
 
-/// Returns the groups that have a record of Kafka 4 without a tombstone.
-fn live_groups(topic: CoordinatorTopic, directory: &Path) -> Result<BTreeSet<String>, BrokerDirError> {
+fn read_groups(topic: CoordinatorTopic, directory: &Path) -> Result<Groups, BrokerDirError> {
     let mut groups_by_key = BTreeMap::new();
+    let (mut offsets, mut tombstones) = (GroupReplay::default(), GroupTombstones::default());
     for_each_batch(directory, |reader| {
         let mut apply = |record: Record<'_>| {
             let key = record.key.filter(|_| !record.is_control).unwrap_or_default();
             match (group_of_kafka_4(topic, key), record.value) {
                 (Some(group), Some(_)) => drop(groups_by_key.insert(key.to_vec(), group)),
                 (Some(_), None) => drop(groups_by_key.remove(key)),
+                (None, _) if topic == CoordinatorTopic::Offsets => {
+                    offsets.apply(record)?;
+                    tombstones.apply(record)?;
+                }
                 (None, _) => {}
             }
             Ok(())
@@ -153,7 +181,10 @@ fn live_groups(topic: CoordinatorTopic, directory: &Path) -> Result<BTreeSet<Str
         records::for_each(reader.batch(), &mut apply)
             .map_err(|error| BrokerDirError::Records(reader.location(), error))
     })?;
-    Ok(groups_by_key.into_values().collect())
+    Ok(Groups {
+        live: groups_by_key.into_values().collect(),
+        upgraded: tombstones.upgraded(&offsets),
+    })
 }
 
 /// Returns the group id in a key; `None` unless only Kafka 4 uses its type of record.

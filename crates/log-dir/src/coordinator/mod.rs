@@ -16,6 +16,7 @@
 //! | `segment` | reading a segment, and telling a torn tail from corruption |
 //! | `inspection`, `group_state`, `transaction_state` | findings, from the latest record of each key |
 //! | `leftovers` | the records that an earlier revert has left, before a migration |
+//! | `upgraded` | the groups that would have no record left but a tombstone |
 //! | `compression` | codecs that a release lacks, in any topic |
 //!
 //! Source: KIP-915; KIP-848, KIP-932 and KIP-1071 for the types of group; KIP-890 and KIP-939 for transactions.
@@ -30,15 +31,17 @@ mod segment;
 #[cfg(test)]
 mod tests;
 mod transaction_state;
+mod upgraded;
 mod values;
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::Duration;
 
 pub(crate) use compression::unsupported_compression;
-pub(crate) use inspection::{ConvertedSegments, Inspection, inspect_replica, read_transactions};
+pub(crate) use inspection::{Inspection, inspect_replica, read_transactions};
 use kraft_bridge_config::ConfigError;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
@@ -52,6 +55,8 @@ use crate::{BrokerDirError, OFFSETS_TOPIC};
 
 /// The topic in which the share coordinator stores the progress of share groups.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
+/// The topics that can have [`Leftovers`].
+pub const GROUP_TOPICS: [&str; 2] = [OFFSETS_TOPIC, SHARE_STATE_TOPIC];
 
 /// The blockers about groups whose clients cannot consume after a revert.
 pub const STOPPED_GROUPS: [Code; 3] = [
@@ -84,7 +89,7 @@ impl CoordinatorTopic {
 }
 
 /// The parameters of a conversion. Equal parameters produce equal bytes on every broker.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Conversion {
     /// The release that will read the records.
     pub release: ZkRelease,
@@ -92,6 +97,8 @@ pub struct Conversion {
     pub now: Timestamp,
     /// `offsets.retention.minutes` of the old broker.
     pub offsets_retention: Duration,
+    /// The groups whose tombstones become records of an empty group, so that Kafka 4 keeps their offsets.
+    pub(crate) upgraded_groups: BTreeSet<String>,
 }
 
 impl Conversion {
@@ -115,7 +122,16 @@ impl Conversion {
             release,
             now,
             offsets_retention: Duration::from_mins(minutes.into()),
+            upgraded_groups: BTreeSet::new(),
         })
+    }
+
+    /// Returns the parameters for replicas in which an [`Inspection`] has found these groups.
+    pub(crate) fn with_upgraded_groups(&self, groups: &BTreeSet<String>) -> Conversion {
+        Conversion {
+            upgraded_groups: groups.clone(),
+            ..*self
+        }
     }
 
     fn retention_ms(&self) -> i64 {

@@ -122,7 +122,7 @@ messages! {
 
 /// The protocol of a group that is not a classic group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum GroupType {
+pub(crate) enum GroupType {
     Consumer,
     Share,
     Streams,
@@ -130,7 +130,7 @@ pub(super) enum GroupType {
 
 /// The type of a record in `__consumer_offsets`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum GroupRecord {
+pub(crate) enum GroupRecord {
     OffsetCommit,
     ClassicGroup,
     /// The group epoch, which exists as long as the group does.
@@ -147,7 +147,7 @@ pub(super) enum GroupRecord {
 
 impl GroupRecord {
     /// Reads the type from the start of a key.
-    pub(super) fn read(key: &mut Reader<'_>) -> Result<GroupRecord, WireError> {
+    pub(crate) fn read(key: &mut Reader<'_>) -> Result<GroupRecord, WireError> {
         Ok(match i16::read(key, "record type")? {
             0 | 1 => GroupRecord::OffsetCommit,
             2 => GroupRecord::ClassicGroup,

@@ -4,7 +4,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::wire::{Reader, Wire};
 
 use super::schemas::{
-    GroupMetadataValue, GroupRecord, OffsetCommitValue, TransactionLogValue, decode, encode,
+    GroupMetadataValue, GroupRecord, OffsetCommitValue, TransactionLogValue, decode, encode, key_string,
 };
 use super::transaction_state::STATES;
 use super::{Conversion, CoordinatorTopic};
@@ -67,6 +67,9 @@ pub(super) fn convert(
                 offset_commit(value, versions.offset_commit, conversion)
             }
             (GroupRecord::ClassicGroup, Some(value)) => group_metadata(value, versions.group_metadata),
+            (GroupRecord::ClassicGroup, None) if conversion.upgraded_groups.contains(&key_string(key)?) => {
+                empty_group()
+            }
             (GroupRecord::OffsetCommit | GroupRecord::ClassicGroup, None) => Ok(Edit::Keep),
             _ => Ok(Edit::Remove),
         },
@@ -106,6 +109,16 @@ fn group_metadata(value: &[u8], version_max: i16) -> Result<Edit, RecordError> {
 }
 
 /// Drops the tagged fields. `transaction_state` reports the transactions that depend on them.
+/// Returns the record of a group that only stores offsets, in the version that every release reads.
+fn empty_group() -> Result<Edit, RecordError> {
+    let group = GroupMetadataValue {
+        // A coordinator in ZooKeeper mode writes no tombstone when a group of generation 0 expires.
+        generation: 1,
+        ..GroupMetadataValue::default()
+    };
+    Ok(Edit::Replace(encode(&group, 0)?))
+}
+
 fn transaction(value: &[u8], version_max: i16) -> Result<Edit, RecordError> {
     let (version, mut transaction) = decode::<TransactionLogValue>(value)?;
     if !STATES.contains(&transaction.status) {

@@ -58,10 +58,17 @@ impl RevertPlan<'_> {
         files: &mut dyn FileOps,
     ) -> Result<(), BrokerDirError> {
         let in_place = || pending.iter().filter(|file| file.is_in_place);
+        let mut conversion = self.revert.conversion.clone();
+        conversion.upgraded_groups.extend(
+            state
+                .journal
+                .iter()
+                .flat_map(|journal| journal.upgraded_groups.clone()),
+        );
         for file in in_place().filter(|file| file.converted.is_some()) {
             let topic = coordinator_topic(&file.path)?;
             files.write_like(&file.temporary(), &file.path, &|out| {
-                convert_segment(topic, &file.path, &self.revert.conversion, out)
+                convert_segment(topic, &file.path, &conversion, out)
             })?;
         }
         let originals = in_place().map(|file| (file.path.clone(), file.aside.clone()));

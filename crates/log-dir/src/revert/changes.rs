@@ -13,7 +13,7 @@ use super::BrokerRevert;
 use super::journal::{RevertJournal, RevertRun, VERSION};
 use super::replicas::SortedReplicas;
 use super::state::{fingerprint, reverted_identity};
-use crate::coordinator::ConvertedSegments;
+use crate::coordinator::Inspection;
 use crate::journal::aside_name;
 use crate::scan::{LogDir, REMOTE_INDEX_CACHE, entries};
 use crate::segments::SegmentFile;
@@ -33,7 +33,7 @@ impl<'a> Changes<'a> {
         revert: &BrokerRevert<'_>,
         run: &RevertRun,
         (directory, replicas): &(&'a LogDir, SortedReplicas<'a>),
-        converted: &ConvertedSegments,
+        inspection: &Inspection,
         findings: &mut Vec<Finding>,
     ) -> Result<RevertJournal, BrokerDirError> {
         let original = directory.meta_properties.as_deref().unwrap_or_default();
@@ -48,6 +48,7 @@ impl<'a> Changes<'a> {
                 fingerprint: fingerprint(directory, &identity, replicas.kept.iter().copied()),
                 set_aside: BTreeMap::new(),
                 converted: BTreeMap::new(),
+                upgraded_groups: inspection.upgraded_groups.clone(),
                 removed: BTreeMap::new(),
             },
         };
@@ -72,7 +73,7 @@ impl<'a> Changes<'a> {
                 changes.set_aside(format!("{}/{PARTITION_METADATA}", replica.directory));
             }
             for segment in &replica.segments.files {
-                if let Some(&size) = converted.get(&segment.path) {
+                if let Some(&size) = inspection.converted.get(&segment.path) {
                     changes.convert(&replica.directory, segment, size)?;
                 }
             }

@@ -3,7 +3,7 @@
 //! The files themselves show which changes were made, so `--apply` and `--undo` can each follow the other at any
 //! point. The next revert replaces the journal.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use kraft_bridge_migration::revert::ZkRelease;
@@ -31,6 +31,9 @@ pub(super) struct RevertJournal {
     pub(super) set_aside: BTreeMap<String, String>,
     /// The size in bytes of each segment after its conversion.
     pub(super) converted: BTreeMap<String, u64>,
+    /// The groups whose tombstones the conversion replaces. A resumed run could not find them in a partly moved log.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) upgraded_groups: BTreeSet<String>,
     /// The directories that are removed once their files are set aside.
     pub(super) removed: BTreeMap<String, Access>,
 }

@@ -152,8 +152,8 @@ impl<'a> RevertPlan<'a> {
             .collect();
         replicas::compare(revert, &sorted, &mut self.findings);
         let is_running = sorted.iter().any(|(directory, _)| directory.in_use);
-        let Inspection { findings, converted } = inspect(revert, &sorted, is_running)?;
-        self.findings.extend(findings);
+        let mut inspection = inspect(revert, &sorted, is_running)?;
+        self.findings.append(&mut inspection.findings);
         let run = self.run(
             sorted
                 .iter()
@@ -165,7 +165,7 @@ impl<'a> RevertPlan<'a> {
                 revert,
                 &run,
                 replicas,
-                &converted,
+                &inspection,
                 &mut self.findings,
             )?);
         }
@@ -197,6 +197,7 @@ fn inspect(
             }
             all.findings.extend(found.findings);
             all.converted.extend(found.converted);
+            all.upgraded_groups.extend(found.upgraded_groups);
         }
     }
     Ok(all)

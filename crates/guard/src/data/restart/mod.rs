@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_log_dir::coordinator::GROUP_TOPICS;
 use kraft_bridge_log_dir::listing::ReplicaListing;
 use kraft_bridge_plan::sequencer::Restoration;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp};
@@ -154,7 +155,8 @@ impl Restart<'_> {
                     }
                 }
                 Ok(Some(loss)) => outcome.found.push((key.clone(), loss)),
-                Ok(None) if replica.is_copied(before) => {
+                // The removal of an earlier revert's leftovers replaces the segments of the groups.
+                Ok(None) if replica.is_copied(before) && !GROUP_TOPICS.contains(&key.0.as_str()) => {
                     let problem =
                         format!("broker {broker} has new files for records that it had before its stop");
                     outcome.found.push((key.clone(), Rule::Copied.with(problem)));

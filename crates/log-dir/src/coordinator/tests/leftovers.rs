@@ -44,7 +44,7 @@ fn record_with_a_tombstone_is_no_leftover() {
     for (name, kind) in [(OFFSETS, 3), ("__share_group_state-0", 0)] {
         let (record, update) = (
             batch(key(kind, &["g"]), vec![0, 0]),
-            batch(key(1, &["g"]), vec![0, 0]),
+            batch(commit_key("g", 0), commit_value(3, NOW)),
         );
         let deleted = Replica::new(name, &[&record, &update, &tombstone(key(kind, &["g"]))]);
 
@@ -54,6 +54,31 @@ fn record_with_a_tombstone_is_no_leftover() {
         );
         assert_eq!(lines(&deleted, false), [""; 0]);
     }
+}
+
+#[test]
+fn tombstone_of_a_group_with_offsets_becomes_an_empty_group() {
+    let commit = |group| batch(commit_key(group, 0), commit_value(3, NOW));
+    let at = |offset: i64, mut batch: Vec<u8>| {
+        batch[..8].copy_from_slice(&offset.to_be_bytes());
+        batch
+    };
+    let deleted = [
+        at(1, commit("deleted")),
+        at(2, tombstone(commit_key("deleted", 0))),
+        at(3, tombstone(key(2, &["deleted"]))),
+        at(4, commit("deleted")),
+    ];
+    let kept = [commit("upgraded"), deleted.concat()].concat();
+    let replica = Replica::new(OFFSETS, &[&kept, &at(5, tombstone(key(2, &["upgraded"])))]);
+    assert_eq!(lines(&replica, false), ["group-leftovers group/upgraded"]);
+
+    find(&replica, &mut SegmentSamples::default())
+        .remove(&mut Disk)
+        .unwrap();
+
+    assert_eq!(lines(&replica, false), [""; 0]);
+    assert_eq!(fs::read(replica.segment(0)).unwrap(), kept);
 }
 
 #[test]

@@ -31,6 +31,7 @@ fn to(release: &str) -> Conversion {
         release: release.parse().unwrap(),
         now: Timestamp(NOW),
         offsets_retention: Duration::from_hours(7 * 24),
+        upgraded_groups: BTreeSet::new(),
     }
 }
 

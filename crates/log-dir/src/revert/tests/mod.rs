@@ -188,6 +188,7 @@ impl Broker {
             is_export_live: self.is_export_live,
             release,
             conversion: Conversion {
+                upgraded_groups: Default::default(),
                 release,
                 now: Timestamp(1),
                 offsets_retention: Duration::from_hours(168),
