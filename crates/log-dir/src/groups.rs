@@ -3,15 +3,15 @@
 //!
 //! Source: KIP-98 for offsets in transactions; KIP-211 for expiry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, PartitionId, ProducerId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::GroupOffsets;
-use super::coordinator::schemas::{OffsetCommitValue, decode, key_string};
-use super::records::{Record, RecordError};
+use super::coordinator::schemas::{GroupRecord, OffsetCommitValue, decode, key_string};
+use super::records::{self, Record, RecordError};
 
 /// Type of a transaction marker that commits.
 const COMMIT: i16 = 1;
@@ -179,6 +179,23 @@ impl GroupReplay {
         }
         groups
     }
+}
+
+/// Returns the groups for which a batch of `__consumer_offsets` commits or deletes an offset.
+///
+/// # Errors
+///
+/// [`RecordError`] if the batch is malformed.
+pub fn groups_with_offset_records(batch: &[u8]) -> Result<BTreeSet<String>, RecordError> {
+    let mut groups = BTreeSet::new();
+    records::for_each(batch, &mut |record| {
+        let key = &mut Reader::new(record.key.unwrap_or_default());
+        if !record.is_control && matches!(GroupRecord::read(key)?, GroupRecord::OffsetCommit) {
+            groups.insert(key_string(key)?);
+        }
+        Ok(())
+    })?;
+    Ok(groups)
 }
 
 /// Returns each commit with its group, topic and partition.

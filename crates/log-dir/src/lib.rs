@@ -65,6 +65,7 @@ mod voter;
 pub use apply::{Access, Disk, FileOps, Fill, apply};
 pub use error::BrokerDirError;
 pub use expected::{ExpectedReplica, ExpectedState, ExpectedTopic, ReplicaSync};
+pub use groups::groups_with_offset_records;
 pub use journal::{FILE_NAME as JOURNAL, Journal, JournalError, aside_name};
 use kraft_bridge_protocol::NodeId;
 pub use offsets::epoch_end_offset;

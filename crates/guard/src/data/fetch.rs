@@ -65,6 +65,7 @@ pub(crate) fn fetch(
     live.groups = fetcher.in_batches(coordinators, |fetcher, broker, names| {
         fetcher.group_offsets(broker, names, &baseline.groups)
     });
+    live.group_writes = fetcher.group_writes(baseline, &live);
     // Releases before 3.0 lack the requests, so a revert reads the stopped brokers' directories instead.
     // An online migration has its own steps for transactions.
     if !baseline.is_revert

@@ -56,7 +56,7 @@ pub(super) fn check_all<'a>(
 }
 
 /// Returns the `different` groups that can have expired, or that clients can have deleted or reset. That requires
-/// a write by their coordinator, and does not explain a difference in most groups.
+/// a record of that group, or any write by its coordinator if the records are unknown. It does not explain a difference in most groups.
 fn changed_by_clients<'a>(
     baseline: &Baseline,
     live: &LiveCluster,
@@ -69,8 +69,11 @@ fn changed_by_clients<'a>(
     let affected = different.iter().copied().counts_by(coordinator);
     let is_explained = |name: &&String| {
         let key = coordinator(name);
-        let has_written =
-            get(&live.high_watermarks, key).map(|end| *end > baseline.partitions[key].committed_end_offset);
+        let has_written = match live.group_writes.get(key) {
+            Some(groups) => Ok(groups.contains(*name)),
+            None => get(&live.high_watermarks, key)
+                .map(|end| *end > baseline.partitions[key].committed_end_offset),
+        };
         match &baseline.online {
             Some(online) => {
                 has_written != Ok(false) && (is_minority || now.0.saturating_sub(online.time.0) > EXPIRY_MS)
@@ -97,7 +100,7 @@ fn is_empty(offsets: &GroupOffsets) -> bool {
 }
 
 /// Reports the group's missing and lower offsets. A higher offset means that the group has made progress.
-fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Observation> {
+pub(super) fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Observation> {
     let (mut missing, mut lower) = (Vec::new(), Vec::new());
     for (topic, partitions) in expected {
         for (partition, before) in partitions {

@@ -63,6 +63,8 @@ pub(crate) struct LiveCluster {
     pub(crate) retention: BTreeMap<String, Fetched<Retention>>,
     /// Committed offsets by group; −1 where a group has none.
     pub(crate) groups: BTreeMap<String, Fetched<GroupOffsets>>,
+    /// The groups whose offsets a coordinator has written since the recording. It is unknown for one without an entry.
+    pub(crate) group_writes: BTreeMap<TopicPartition, BTreeSet<String>>,
     /// Hanging transactions. A partition without an entry has none.
     pub(crate) hanging: BTreeMap<TopicPartition, Fetched<OpenTransactions>>,
 }

@@ -24,6 +24,7 @@ mod compare;
 mod coordinators;
 pub(crate) mod fetch;
 mod followers;
+mod group_writes;
 mod groups;
 pub(crate) mod judge;
 pub(crate) mod live;

@@ -135,6 +135,26 @@ fn only_a_deleted_group_is_no_loss_offline_and_none_in_a_revert() {
 }
 
 #[test]
+fn record_of_another_group_does_not_explain_missing_offsets() {
+    let mut fixture = Fixture::new();
+    fixture
+        .live
+        .high_watermarks
+        .insert(key(OFFSETS_TOPIC), Ok(Offset(101)));
+    fixture.live.groups.insert("g".to_owned(), Ok(group_at(-1)));
+    for (written, expected) in [("g", "data-changed"), ("other", "group-offsets-missing")] {
+        fixture
+            .live
+            .group_writes
+            .insert(key(OFFSETS_TOPIC), [written.to_owned()].into());
+
+        for baseline in [online(&["g"]), offline(&["g"])] {
+            assert_eq!(codes(&baseline, &fixture), expected);
+        }
+    }
+}
+
+#[test]
 fn lost_segment_of_a_follower_blocks_until_accepted_or_reassigned() {
     let (mut baseline, mut fixture) = (online(&[]), Fixture::new());
     baseline.listings = Listings {
