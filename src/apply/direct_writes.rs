@@ -1,16 +1,23 @@
 //! The changes that tools have made in ZooKeeper during dual write.
 //!
 //! A kraft-bridge controller reverts and records them. Apache Kafka's controllers ignore them until the next election, so
-//! the run finds them by a comparison.
+//! the run finds them by a comparison. It keeps a capture of each that it reports, because the controller overwrites a
+//! znode after an election, and with any other change of that znode.
 
-use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
+use std::path::PathBuf;
+
+use kraft_bridge_diagnostics::{Code, Finding, Severity, accept, count_blockers};
+use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_files::private::create_directory;
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::parity::ParityReport;
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Goal, Observation};
 
-use super::operations::verify_inputs;
-use super::{Driver, plain_text};
+use super::apache::compare_capture;
+use super::operations::{capture, verify_inputs};
+use super::{Driver, files, plain_text};
 
 /// The name under which the run keeps these findings.
 pub(super) const CHECK: &str = "direct writes";
@@ -46,7 +53,7 @@ impl Driver<'_> {
             verify_inputs(self.plan, false).and_then(|(source, options)| crate::verify(&source, &options));
         match (report, self.goal) {
             (report, Goal::Migrate) => {
-                let findings = before_restart(self.plan, &report?);
+                let findings = before_restart(self.plan, &report?)?;
                 self.console.findings.replace(CHECK, findings);
             }
             (Ok(report), _) => self.console.findings.replace(CHECK, before_rollback(&report)),
@@ -60,11 +67,61 @@ impl Driver<'_> {
 }
 
 /// Returns the blockers for the restart of an Apache Kafka controller in a migration, or warnings if they are accepted.
-pub(super) fn before_restart(plan: &Plan, report: &ParityReport) -> Vec<Finding> {
-    let mut findings = Vec::from_iter(differences(report));
+///
+/// # Errors
+///
+/// Fails if the captures of the changes cannot be read or written.
+pub(super) fn before_restart(plan: &Plan, report: &ParityReport) -> anyhow::Result<Vec<Finding>> {
+    let mut changes = unresolved(plan)?;
+    let new = Vec::from_iter(
+        from_tools(report)
+            .filter(|change| !changes.contains(change))
+            .cloned(),
+    );
+    changes.extend(new.clone());
+    let mut findings = Vec::from_iter(changes.iter().map(finding));
     accept(&mut findings, &plan.manifest.accepted);
+    if count_blockers(&findings) == 0 {
+        forget(plan)?;
+    } else if !new.is_empty() {
+        remember(plan, &new)?;
+    }
     findings.extend(report.differences.iter().filter_map(topic_without_id));
-    findings
+    Ok(findings)
+}
+
+/// Removes the captures of the changes that were reported.
+pub(super) fn forget(plan: &Plan) -> Result<(), FileError> {
+    files::recreate(&directory(plan))
+}
+
+fn directory(plan: &Plan) -> PathBuf {
+    plan.state().join("direct-writes")
+}
+
+fn remember(plan: &Plan, changes: &[Difference]) -> anyhow::Result<()> {
+    let directory = directory(plan);
+    if !directory.exists() {
+        create_directory(&directory)?;
+    }
+    let file = directory.join(wall().0.to_string());
+    capture(plan, &file.with_extension("capture"))?;
+    files::write_json(&file.with_extension("json"), &changes)
+}
+
+/// Returns the reported changes whose entities have not changed in KRaft since, whatever ZooKeeper has now.
+fn unresolved(plan: &Plan) -> anyhow::Result<Vec<Difference>> {
+    let (directory, mut all) = (directory(plan), Vec::new());
+    let names = if_exists(list_names(&directory)).map_err(FileError::at(&directory, "list"))?;
+    for name in names.iter().flatten().filter(|name| name.ends_with(".json")) {
+        let file = directory.join(name);
+        let mut changes: Vec<Difference> = files::read_json(&file)?.unwrap_or_default();
+        let current = compare_capture(plan, &file.with_extension("capture"))?.differences;
+        // A credential that was set again has another salt, and so still differs.
+        changes.retain(|change| current.contains(change) && !change.has_only_secrets());
+        all.append(&mut changes);
+    }
+    Ok(all)
 }
 
 /// Returns a warning for each change that the brokers have applied, and that the rollback overwrites.
@@ -75,15 +132,19 @@ pub(super) fn before_rollback(report: &ParityReport) -> Vec<Finding> {
             "if a tool has made this change in ZooKeeper, repeat it after the rollback",
         )
     };
-    differences(report).map(warning).collect()
+    from_tools(report).map(finding).map(warning).collect()
 }
 
-/// Returns a blocker for each difference that a tool can have made in ZooKeeper.
-fn differences(report: &ParityReport) -> impl Iterator<Item = Finding> {
-    let differences = report.differences.iter();
-    differences
+/// Returns the differences that a tool can have made in ZooKeeper.
+fn from_tools(report: &ParityReport) -> impl Iterator<Item = &Difference> {
+    report
+        .differences
+        .iter()
         .filter(|difference| difference.can_be_from_tool())
-        .map(|difference| Code::DirectWrite.at(&difference.path, difference.to_string()))
+}
+
+fn finding(difference: &Difference) -> Finding {
+    Code::DirectWrite.at(&difference.path, difference.to_string())
 }
 
 /// Reports a topic znode that an Apache Kafka controller cannot overwrite.

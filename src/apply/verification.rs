@@ -64,22 +64,11 @@ pub(super) fn verify(
         };
         findings.add(None, data::findings(check, gaps, &report.notices));
     }
+    if !plan.manifest.controller_behavior().maintains_parity {
+        require_no_divergence(plan, &report, findings)?;
+    }
     match report.verdict {
         Verdict::Equal => Ok(None),
-        _ if !plan.manifest.controller_behavior().maintains_parity && !report.differences.is_empty() => {
-            // The restart of the controller would discard the change of a tool, so it needs the operator's consent.
-            let changes = direct_writes::before_restart(plan, &report);
-            let is_blocked = count_blockers(&changes) > 0;
-            findings.replace(direct_writes::CHECK, changes);
-            ensure!(
-                !is_blocked,
-                "ZooKeeper differs from the metadata log; the full report is {page}"
-            );
-            bail!(Diverged(format!(
-                "ZooKeeper differs from the metadata log:\n{}\nthe full report is {page}",
-                report.differences.iter().take(10).join("\n")
-            )))
-        }
         _ if is_outdated(plan, &report) => {
             let problem = format!("{OUTDATED}; {page} lists the differences");
             findings.add(None, [Code::StateMissing.at_file(&plan.capture(), problem)]);
@@ -98,6 +87,30 @@ pub(super) fn verify(
             "some partitions were not checked, because brokers were removed from the plan; {page} lists them"
         ))),
     }
+}
+
+/// Fails if ZooKeeper differs from the log of Apache Kafka's controllers, or if they have overwritten a reported change.
+fn require_no_divergence(plan: &Plan, report: &ParityReport, findings: &mut Findings) -> anyhow::Result<()> {
+    // The restart of the controller would discard the change of a tool, so it needs the operator's consent.
+    let changes = direct_writes::before_restart(plan, report)?;
+    let (is_blocked, page) = (count_blockers(&changes) > 0, files::report(plan));
+    if !changes.is_empty() || !report.differences.is_empty() {
+        findings.replace(direct_writes::CHECK, changes);
+    }
+    ensure!(
+        !is_blocked,
+        "KRaft lacks changes that were made in ZooKeeper; the full report is {}",
+        page.display()
+    );
+    ensure!(
+        report.differences.is_empty(),
+        Diverged(format!(
+            "ZooKeeper differs from the metadata log:\n{}\nthe full report is {}",
+            report.differences.iter().take(10).join("\n"),
+            page.display()
+        ))
+    );
+    Ok(())
 }
 
 /// Fails unless `source` can be read and still has the plan's cluster, which `cleanup` deletes.

@@ -69,6 +69,11 @@ impl Difference {
         self.kind == Kind::Topics && self.zookeeper.as_deref().is_some_and(topics::has_no_id)
     }
 
+    /// Returns true if both sides have a value, and neither is shown.
+    pub fn has_only_secrets(&self) -> bool {
+        self.change == DifferenceKind::Different && self.zookeeper == self.kraft
+    }
+
     /// Returns true unless only a controller writes this entity or field to ZooKeeper.
     pub fn can_be_from_tool(&self) -> bool {
         match (self.kind, self.field.as_deref()) {

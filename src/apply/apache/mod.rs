@@ -7,7 +7,7 @@
 
 mod rollback;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -19,6 +19,7 @@ use kraft_bridge_health::Phase;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::online::control_requests::{broker_probes, probe_error_code};
 use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_migration::parity::ParityReport;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::Draft;
@@ -88,12 +89,7 @@ impl Driver<'_> {
         let plan = self.plan;
         let [capture, result] = ["capture", "json"].map(|extension| takeover_file(plan, extension));
         if capture.exists() {
-            let options = VerifyOptions {
-                only: COPIED.to_vec(),
-                settle: Duration::ZERO,
-                ..VerifyOptions::for_plan(plan)
-            };
-            let report = crate::verify(&Source::for_plan_from(plan, capture.to_string_lossy()), &options)?;
+            let report = compare_capture(plan, &capture)?;
             let changes = report
                 .differences
                 .iter()
@@ -118,6 +114,16 @@ impl Driver<'_> {
         self.console.findings.replace("topic configs", findings);
         Ok(())
     }
+}
+
+/// Compares an earlier capture with the controllers' current log, apart from the states of the partitions.
+pub(super) fn compare_capture(plan: &Plan, capture: &Path) -> anyhow::Result<ParityReport> {
+    let options = VerifyOptions {
+        only: COPIED.to_vec(),
+        settle: Duration::ZERO,
+        ..VerifyOptions::for_plan(plan)
+    };
+    crate::verify(&Source::for_plan_from(plan, capture.to_string_lossy()), &options)
 }
 
 fn takeover_file(plan: &Plan, extension: &str) -> PathBuf {

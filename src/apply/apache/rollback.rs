@@ -86,7 +86,7 @@ impl Driver<'_> {
         for extension in ["capture", "json"] {
             files::remove(&takeover_file(plan, extension))?;
         }
-        Ok(())
+        Ok(direct_writes::forget(plan)?)
     }
 
     fn write_missing_changes(&mut self, zookeeper: &Zookeeper, leader: QuorumLeader) -> anyhow::Result<()> {

@@ -160,7 +160,7 @@ fn assert_overwritten_writes_are_reported(migration: &Migration) {
 
     let status = migration.run("status plan", 0);
     for topic in topics {
-        assert_contains(&status, &format!("{topic} --add-config segment.ms=987654321"));
+        assert_contains(&status, &format!("{topic} --add-config 'segment.ms=987654321'"));
     }
 }
 
@@ -309,7 +309,7 @@ fn apache_controller_is_not_restarted_to_discard_a_direct_write() {
     assert_contains(&output, "paused at the last point of rollback");
 
     // The run has compared ZooKeeper with the log, and now waits for the confirmation.
-    let late = r#"{"version":1,"config":{"retention.ms":"-1"}}"#;
+    let late = r#"{"version":1,"config":{"retention.ms":"-1","segment.ms":"987654321"}}"#;
     let znodes = &migration.cluster.znodes;
     znodes.set("/kafka/config/topics/moved", late).unwrap();
     let before = migration.history();
@@ -319,6 +319,20 @@ fn apache_controller_is_not_restarted_to_discard_a_direct_write() {
     migration.admin(
         Tool::Configs,
         "--alter --topic moved --add-config retention.ms=-1",
+    );
+    // The controller has now overwritten the other config too.
+    assert!(
+        !znodes
+            .get("/kafka/config/topics/moved")
+            .unwrap()
+            .contains("segment.ms")
+    );
+    let stopped = migration.run(&format!("{APPLY} --yes"), 1);
+    assert_finding(&stopped, "error[direct-write]", "segment.ms");
+    assert!(!stopped.contains("retention.ms"));
+    migration.admin(
+        Tool::Configs,
+        "--alter --topic moved --add-config segment.ms=987654321",
     );
     migration.apply();
     assert_contains(

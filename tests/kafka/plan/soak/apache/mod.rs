@@ -164,7 +164,10 @@ fn writer_that_fails_is_rolled_back_restarted_and_replaced() {
     assert_contains(&migration.run(apply, 1), "error[direct-write]");
     assert_eq!(migration.history(), before);
     znodes.replace(orders, "604800002", "604800000").unwrap();
-    assert_contains(&migration.run(apply, 1), RESCUE);
+    assert_contains(
+        &migration.run(&format!("{apply} --accept direct-write"), 1),
+        RESCUE,
+    );
     migration.run(&format!("plan --refresh plan {RESCUE}"), 0);
     migration.apply();
     migration.assert_complete();
