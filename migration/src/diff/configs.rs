@@ -12,7 +12,7 @@ use super::sink::{count, outer_join};
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::legacy::ConfigMap;
 use crate::secrets::is_shown;
-use crate::translate::target::REMOVED_TOPIC_CONFIGS;
+use crate::translate::target::{REMOVED_TOPIC_CONFIGS, timestamp_limits};
 
 /// The ZooKeeper and KRaft values of one config.
 type Values<'a> = (Option<&'a String>, Option<&'a String>);
@@ -24,9 +24,15 @@ impl Diff<'_> {
         let kraft = self.wanted.topic_configs(topic);
         let rule = |key: &str, (_, kraft): Values<'_>| {
             // In dual write, both ZooKeeper and KRaft keep these configs.
-            let removed =
-                REMOVED_TOPIC_CONFIGS.contains(&key) && self.is_copied() && self.wanted.is_at_least_4();
-            (removed && kraft.is_none()).then_some(Rule::ConfigDropped)
+            let zookeeper = zookeeper.filter(|_| self.is_copied() && self.wanted.is_at_least_4())?;
+            match kraft {
+                None => REMOVED_TOPIC_CONFIGS
+                    .contains(&key)
+                    .then_some(Rule::ConfigDropped),
+                Some(value) => timestamp_limits(zookeeper)
+                    .any(|limit| limit == (key, value))
+                    .then_some(Rule::ConfigConverted),
+            }
         };
         let entity = |key: &str| Entity::TopicConfig(topic.to_owned(), key.to_owned());
         self.config_map(Kind::TopicConfigs, zookeeper, kraft, &entity, &rule, sink);

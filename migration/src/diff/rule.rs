@@ -46,6 +46,8 @@ rules! {
     ReassignmentCompleted = "reassignment-completed";
     /// The config was removed in Kafka 4.0, which drops it when it replays the log.
     ConfigDropped = "config-dropped";
+    /// The config replaces message.timestamp.difference.max.ms, which was removed in Kafka 4.0.
+    ConfigConverted = "config-converted";
     /// The config belongs to a topic that does not exist, so it is not migrated.
     ConfigWithoutTopic = "config-without-topic";
     /// With eligible leader replicas, min.insync.replicas is set only cluster-wide, to the highest value that

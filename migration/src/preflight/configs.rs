@@ -1,5 +1,6 @@
 //! Dynamic config checks: unsupported, orphaned, and cluster-wide configs.
 
+use itertools::Itertools;
 use kraft_bridge_config::keys::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION_ENABLE};
 use kraft_bridge_config::providers::has_reference;
 use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
@@ -10,7 +11,7 @@ use super::findings::Findings;
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 use crate::secrets::shown;
-use crate::translate::target::Target;
+use crate::translate::target::{TIMESTAMP_LIMIT, Target, timestamp_limits};
 
 /// Listener configs that can be set dynamically in ZooKeeper mode.
 const LISTENERS: [&str; 3] = [
@@ -43,7 +44,7 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
             findings.add(Code::OrphanedTopicConfig, path, problem);
             continue;
         }
-        let dropped: Vec<&String> = configs
+        let mut dropped: Vec<&String> = configs
             .keys()
             .filter(|key| !target.supports_topic_config(key))
             .collect();
@@ -56,6 +57,16 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
         if !rejected.is_empty() {
             let problem = format!("Kafka {} rejects {}", target.release, short_list(&rejected));
             findings.add(Code::TopicConfigRejected, &path, problem);
+        }
+        let limits = timestamp_limits(configs).map(|(key, value)| format!("{key}={}", shown(key, value)));
+        let limits = limits.format(",").to_string();
+        if !limits.is_empty() && !target.supports_topic_config(TIMESTAMP_LIMIT) {
+            dropped.retain(|key| *key != TIMESTAMP_LIMIT);
+            let problem = format!(
+                "Kafka {} needs {limits} in place of {TIMESTAMP_LIMIT}",
+                target.release
+            );
+            findings.add(Code::TimestampLimitConverted, &path, problem);
         }
         if !dropped.is_empty() {
             let problem = format!(

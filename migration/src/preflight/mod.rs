@@ -122,6 +122,9 @@ impl PreflightReport {
                     "an online migration requires a cluster id",
                     "upgrade the brokers first, or migrate offline",
                 );
+            } else if finding.code == Code::TimestampLimitConverted {
+                // Dual write would give the new keys to brokers that a rollback can downgrade.
+                *finding = Code::TimestampLimitDropped.at(&finding.path, &finding.problem);
             } else if finding.code == Code::MarkedTopicKept {
                 *finding = Code::DeletionMarkerIgnored.summary_at(&finding.path).with_advice(
                     "an online migration would delete the topic, although deletion is disabled",

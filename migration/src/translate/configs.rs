@@ -4,6 +4,7 @@ use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, MetadataRecord};
 
 use super::Translation;
+use super::target::{TIMESTAMP_LIMIT, timestamp_limits};
 
 /// Kafka's default `min.insync.replicas`.
 const DEFAULT_MIN_INSYNC_REPLICAS: u32 = 1;
@@ -19,9 +20,17 @@ pub(super) fn for_topic<'a>(
     translation: &'a Translation<'_>,
     topic: &'a str,
 ) -> impl Iterator<Item = MetadataRecord> + 'a {
-    let configs = translation.cluster.topic_configs.get(topic).into_iter().flatten();
-    let supported = configs.filter(|(name, _)| translation.target.supports_topic_config(name));
-    supported.map(move |(name, value)| config(ConfigResource::Topic, topic.to_owned(), name, value))
+    let (configs, target) = (translation.cluster.topic_configs.get(topic), &translation.target);
+    let supported = configs
+        .into_iter()
+        .flatten()
+        .map(|(name, value)| (name.as_str(), value));
+    let supported = supported.filter(|(name, _)| target.supports_topic_config(name));
+    let converted = configs.filter(|_| !target.supports_topic_config(TIMESTAMP_LIMIT));
+    let converted = converted.into_iter().flat_map(timestamp_limits);
+    supported
+        .chain(converted)
+        .map(move |(name, value)| config(ConfigResource::Topic, topic.to_owned(), name, value))
 }
 
 pub(super) fn for_brokers<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {

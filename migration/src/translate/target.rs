@@ -4,12 +4,27 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
 
+use crate::legacy::ConfigMap;
+
 /// Topic configs that were removed in Kafka 4.0, which drops them when it replays the log.
 pub const REMOVED_TOPIC_CONFIGS: [&str; 3] = [
     "message.format.version",
     "message.downconversion.enable",
-    "message.timestamp.difference.max.ms",
+    TIMESTAMP_LIMIT,
 ];
+/// The limit for the difference between a record's timestamp and the broker's time, before Kafka 4.0.
+pub(crate) const TIMESTAMP_LIMIT: &str = "message.timestamp.difference.max.ms";
+
+/// Returns the configs that a topic needs to keep its [`TIMESTAMP_LIMIT`] in Kafka 4 (KIP-937).
+pub(crate) fn timestamp_limits(configs: &ConfigMap) -> impl Iterator<Item = (&str, &String)> {
+    [
+        "message.timestamp.after.max.ms",
+        "message.timestamp.before.max.ms",
+    ]
+    .into_iter()
+    .filter(|key| !configs.contains_key(*key))
+    .filter_map(|key| Some((key, configs.get(TIMESTAMP_LIMIT)?)))
+}
 
 /// The target release, plus settings that are only available from the broker configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -61,6 +61,7 @@ cases! {
     topic_id_dropped_by_tool,
     topic_id_reassigned,
     topic_recreated_over_its_log,
+    topic_timestamp_limit,
     zookeeper_log_dir_without_logs,
     [soak]
     plugins_built_for_old_release,

@@ -38,7 +38,9 @@ fn is_documented(case: &Case, difference: &str) -> bool {
     let kafka_4_changes = [
         // ELR needs this at cluster level; the value comes from the brokers' configuration files.
         "+ config brokers in the cluster: min.insync.replicas=1 sensitive=false",
-        // Removed in 4.x.
+        // Replaced in 4.x.
+        "+ config topic single: message.timestamp.after.max.ms=9000000000 sensitive=false",
+        "+ config topic single: message.timestamp.before.max.ms=9000000000 sensitive=false",
         "- config topic single: message.timestamp.difference.max.ms=9000000000 sensitive=false",
     ];
     // Kafka 2.8 and 3.4 report SCRAM user names in their ZooKeeper encoding.

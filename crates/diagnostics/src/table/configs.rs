@@ -26,6 +26,15 @@ macro_rules! configs { ($($earlier:tt)*) => { codes! { $($earlier)*
             set message.timestamp.before.max.ms and message.timestamp.after.max.ms",
         note: "Kafka 4.0 removed `message.format.version`, `message.downconversion.enable` and \
             `message.timestamp.difference.max.ms`";
+    TimestampLimitConverted = "timestamp-limit-converted", Info,
+        summary: "a topic limits the timestamps of its records with a config that Kafka 4 has replaced",
+        impact: "the migration sets the new configs, so the topic rejects the same records as before",
+        fix: "make the tools that manage the topic set the new configs too";
+    TimestampLimitDropped = "timestamp-limit-dropped", Warning,
+        summary: "an online migration does not convert a topic's limit for the timestamps of its records",
+        impact: "in Kafka 4, the topic accepts records that it now rejects",
+        fix: "set these values with `kafka-configs.sh --alter --topic TOPIC --add-config`, before the brokers run Kafka 4",
+        note: "brokers accept the new configs from Kafka 3.6 on. With older ones, set them in dual write";
     OrphanedTopicConfig = "orphaned-topic-config", Info,
         summary: "configs belong to a topic that does not exist",
         impact: "not migrated; a new topic with this name will not inherit them";

@@ -156,7 +156,7 @@ impl Stale {
             // Deleted in KRaft, and nothing else would remove it.
             Rule::PendingDeletion | Rule::ConfigWithoutTopic | Rule::TokenExpired => true,
             // No release with ZooKeeper mode drops or moves these configs, so a user changed them.
-            Rule::ConfigDropped | Rule::MinInsyncReplicas => true,
+            Rule::ConfigDropped | Rule::ConfigConverted | Rule::MinInsyncReplicas => true,
             // These explain differences only when KRaft runs without dual write.
             Rule::NoState
             | Rule::LeaderFenced
