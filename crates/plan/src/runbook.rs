@@ -19,7 +19,8 @@ const ROLLING_RESTARTS: &str = "\
    another replica is out of sync. Partitions with too few replicas are named in a warning. During dual write, the last
    parity check has passed, except in a rollback.
 2. Before it starts, its port is closed and it is no longer registered.
-3. Before the next broker stops, it is live in the expected mode and back in its ISRs.
+3. Before the next broker stops, it is live in the expected mode and back in its ISRs. A preferred leader election returns
+   its leaderships, also with `auto.leader.rebalance.enable=false`.
 
 With `--parallel rack`, brokers that share a rack and no partition restart together.
 ";

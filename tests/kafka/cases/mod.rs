@@ -44,6 +44,7 @@ cases! {
     hortonworks_listener_name,
     image_with_other_log_dir,
     jaas_client_by_plain_module,
+    leaders_without_auto_rebalance,
     list_with_trailing_comma,
     listeners_differ_from_registration,
     log_directory_offline,

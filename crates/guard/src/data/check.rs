@@ -9,7 +9,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::judge::{self, gap};
 use super::peers::Differences;
-use super::read::{NOT_COMPARED, checker, read_segments, rebalances_leaders};
+use super::read::{NOT_COMPARED, checker, read_segments};
 use super::steps::list_segments;
 use super::{BrokerRecord, Listing, ReplicaChanges, Restart};
 use crate::{Context, Origin, Store, Verdict};
@@ -79,7 +79,7 @@ pub fn check_log_starts(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow
 ///
 /// Fails if a record is invalid or cannot be renamed.
 pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Verdict> {
-    let (plan, store, expected) = (context.plan, context.store(), context.expected);
+    let (store, expected) = (context.store(), context.expected);
     let records = &read_records(store, brokers)?;
     let (listing, changes) = examine(context, brokers, records)?;
     let restart = Restart {
@@ -104,9 +104,6 @@ pub fn check_replicas(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::
         // A revert has its own listings.
         if !records.is_empty() && !expected.is_revert() {
             update_listing(context, listing, has_loss)?;
-        }
-        if matches!(verdict.next, Next::Restore(_)) && !rebalances_leaders(plan)? {
-            judge::omit_elections(&mut verdict.next);
         }
         // After a restoration, that action passes the records.
         if !verdict.is_blocked() && verdict.next == Next::Continue {

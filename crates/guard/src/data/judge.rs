@@ -87,16 +87,6 @@ pub(crate) fn comparison(
     verdict
 }
 
-/// Leaves the elections to an operator who has disabled Kafka's own.
-pub(super) fn omit_elections(next: &mut Next) {
-    if let Next::Restore(restoration) = next {
-        restoration.leaders.clear();
-        if restoration.log_starts.is_empty() {
-            *next = Next::Continue;
-        }
-    }
-}
-
 /// Judges the data check of the whole cluster. A rollback reports losses as warnings.
 pub(super) fn cluster(expected: Expected<'_>, result: &DataResult) -> Verdict {
     let mut findings = findings(&result.check, &result.gaps, &result.notices);

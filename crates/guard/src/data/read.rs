@@ -10,7 +10,6 @@ use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_node::task::ListSegments;
-use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId};
 
@@ -63,20 +62,6 @@ pub fn listing<'a>(segments: impl IntoIterator<Item = (&'a Node, Option<BrokerLi
         time: rfc3339(wall()),
         brokers: brokers.collect(),
     }
-}
-
-/// Returns false if a node's file leaves the elections to the operator. The key cannot be set dynamically.
-pub(super) fn rebalances_leaders(plan: &Plan) -> anyhow::Result<bool> {
-    for node in &plan.manifest.nodes {
-        for stage in plan.manifest.stages(node) {
-            let file = Document::load(&plan.config(node, stage))?;
-            let value = file.values().get("auto.leader.rebalance.enable");
-            if value.is_some_and(|value| !value.eq_ignore_ascii_case("true")) {
-                return Ok(false);
-            }
-        }
-    }
-    Ok(true)
 }
 
 fn current_epoch(live: &LiveCluster, key: &TopicPartition) -> LeaderEpoch {

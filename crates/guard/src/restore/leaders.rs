@@ -1,7 +1,7 @@
 //! Returns its leaderships to a broker that has restarted, by a preferred election (KIP-183).
 //!
-//! Kafka does that only every five minutes. Until then, the broker serves no client, and the next stop moves twice as
-//! many leaders.
+//! Kafka does that only every five minutes, or never with `auto.leader.rebalance.enable=false`. Until then, the broker
+//! serves no client, and the next stop moves twice as many leaders.
 
 use std::collections::{BTreeMap, BTreeSet};
 

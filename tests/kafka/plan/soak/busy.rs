@@ -111,13 +111,15 @@ fn stop_of_all_producers_is_one_blocker_and_a_warning_of_the_rollback() {
 
 #[test]
 #[ignore = "soak test"]
-fn restarted_broker_leads_again_unless_rebalancing_is_disabled() {
-    for (is_enabled, share) in [(true, 100), (false, 200)] {
-        let settings = Properties::new().with("auto.leader.rebalance.enable", is_enabled);
+fn brokers_lead_again_without_automatic_rebalancing() {
+    for (method, limit, status) in [("online", "--limit 1", 1), ("offline", "--yes", 0)] {
+        let settings = Properties::new().with("auto.leader.rebalance.enable", false);
         let migration = start("plan-leaders", 2, Busy::LIGHT, settings);
-        migration.plan("online", "");
-        migration.run(&format!("{APPLY} --limit 1"), 1);
-        assert_eq!(migration.cluster.largest_leader_share().unwrap(), share);
+        migration.plan(method, "");
+
+        migration.run(&format!("{APPLY} {limit}"), status);
+
+        assert_eq!(migration.cluster.largest_leader_share().unwrap(), 100, "{method}");
     }
 }
 
