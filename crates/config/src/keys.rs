@@ -13,6 +13,7 @@ keys! {
     AUTHORIZER_CLASS_NAME = "authorizer.class.name";
     AUTHORIZER_ZOOKEEPER_URL = "authorizer.zookeeper.url";
     BROKER_ID = "broker.id";
+    BROKER_ID_GENERATION_ENABLE = "broker.id.generation.enable";
     BROKER_SESSION_TIMEOUT_MS = "broker.session.timeout.ms";
     CONFIG_PROVIDERS = "config.providers";
     CONTROL_PLANE_LISTENER_NAME = "control.plane.listener.name";

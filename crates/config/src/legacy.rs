@@ -1,21 +1,35 @@
-//! The listeners and credentials in the configuration of a ZooKeeper-mode broker.
+//! The id, listeners and credentials in the configuration of a ZooKeeper-mode broker.
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::{NodeId, Secret};
 
 use crate::jaas::Section;
 use crate::kerberos::static_section;
 use crate::keys::{
-    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP,
-    LISTENERS,
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, BROKER_ID_GENERATION_ENABLE, HOST_NAME,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
 };
 use crate::listeners::listener_list;
 use crate::{ConfigError, Properties, SaslMechanism, protocol_for_listener_name};
 
 /// The listener of a broker that sets none.
 pub const DEFAULT_LISTENER: &str = "PLAINTEXT://:9092";
+
+/// Returns `reserved.broker.max.id`, above which the generated ids begin.
+pub fn configured_id_max(file: &Properties) -> i32 {
+    let configured = file.get("reserved.broker.max.id");
+    configured.and_then(|text| text.parse().ok()).unwrap_or(1000)
+}
+
+/// Returns true if Kafka 0.9 and later reject `id` as the `broker.id` in `file`, because they could generate it.
+pub fn is_reserved_id(file: &Properties, id: NodeId) -> bool {
+    let generates_ids = file
+        .get(BROKER_ID_GENERATION_ENABLE)
+        .is_none_or(|value| value.eq_ignore_ascii_case("true"));
+    generates_ids && id.0 > configured_id_max(file)
+}
 
 /// Returns the addresses that a broker registers, by listener name. A host is empty if the broker uses the name
 /// of its machine.

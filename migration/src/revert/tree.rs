@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_config::legacy::configured_id_max;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::{Epoch, NodeId, Timestamp};
 
@@ -26,8 +27,6 @@ const WRITER: QuorumLeader = QuorumLeader {
 };
 const SEQUENCE_ID: &str = "/brokers/seqid";
 const PRODUCER_IDS: &str = "/latest_producer_id_block";
-/// The default of `reserved.broker.max.id`.
-const RESERVED_BROKER_IDS: i32 = 1000;
 
 /// Returns true if a revert, or its undo, has begun to write this tree and has not finished.
 pub fn is_being_written(cluster: &LegacyCluster) -> bool {
@@ -88,10 +87,7 @@ impl Revert<'_> {
         let Some((broker, highest)) = generating.zip(self.brokers_without_id().pop_last()) else {
             return Vec::new();
         };
-        let reserved = broker.properties.non_empty("reserved.broker.max.id");
-        let reserved = reserved
-            .and_then(|text| text.parse().ok())
-            .unwrap_or(RESERVED_BROKER_IDS);
+        let reserved = configured_id_max(&broker.properties);
         let version = chroot.stat(SEQUENCE_ID).map_or(0, |stat| stat.version);
         let write = |_| vec![ZnodeOp::set(SEQUENCE_ID, b"")];
         (version..highest.0.saturating_sub(reserved)).map(write).collect()

@@ -41,6 +41,7 @@ cases! {
     controller_with_broker_id_elsewhere,
     dynamic_config_from_provider,
     empty_migration_znode,
+    generated_id_copied_as_advised,
     hortonworks_listener_name,
     image_with_other_log_dir,
     jaas_client_by_plain_module,

@@ -6,11 +6,12 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, BROKER_ID, BROKER_SESSION_TIMEOUT_MS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
-    CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LISTENERS,
-    LOG_DIRS, METADATA_LOG_DIR, NODE_ID, PROCESS_ROLES, ZOOKEEPER_CONNECT,
-    ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    ADVERTISED_LISTENERS, BROKER_ID, BROKER_ID_GENERATION_ENABLE, BROKER_SESSION_TIMEOUT_MS,
+    CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION,
+    KRAFT_BRIDGE_METRICS_ADDRESS, LISTENERS, LOG_DIRS, METADATA_LOG_DIR, NODE_ID, PROCESS_ROLES,
+    ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
+use kraft_bridge_config::legacy::is_reserved_id;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -50,6 +51,7 @@ pub(super) fn findings(
         .collect_vec();
     for &(node, file) in &nodes {
         let mut problems = Vec::from_iter(identity(file));
+        findings.extend(reserved_id(file));
         problems.extend(migration_mode(file));
         problems.extend(protocol_version(manifest, file, common_protocol));
         if let Some(config) = &file.config {
@@ -102,6 +104,16 @@ fn identity(file: &File<'_>) -> Option<Problem> {
     let expected = included([(file.is_broker, "broker"), (file.is_controller, "controller")]).join(",");
     ((roles.broker, roles.controller) != (file.is_broker, file.is_controller))
         .then(|| must_be(PROCESS_ROLES, &expected))
+}
+
+/// Reports a `broker.id` with which Kafka does not start.
+fn reserved_id(file: &File<'_>) -> Option<Finding> {
+    let has_id = file.properties.get(BROKER_ID).is_some_and(|id| id != "-1");
+    (has_id && file.is_zookeeper_mode() && is_reserved_id(&file.properties, file.id)).then(|| {
+        let problem = format!("{BROKER_ID} exceeds reserved.broker.max.id");
+        file.at(Code::InvalidValue, BROKER_ID_GENERATION_ENABLE, problem)
+            .with_fix(format!("set {BROKER_ID_GENERATION_ENABLE}=false"))
+    })
 }
 
 fn migration_mode(file: &File<'_>) -> Option<Problem> {

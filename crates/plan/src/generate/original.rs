@@ -2,11 +2,12 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, BROKER_ID, CONTROLLER_LISTENER_NAMES,
-    CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION,
-    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, NODE_ID, PROCESS_ROLES, SASL_MECHANISM_CONTROLLER_PROTOCOL,
-    SUPER_USERS, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, BROKER_ID, BROKER_ID_GENERATION_ENABLE,
+    CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS,
+    INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, NODE_ID, PROCESS_ROLES,
+    SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
+use kraft_bridge_config::legacy::is_reserved_id;
 use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::encoder_secrets;
@@ -28,8 +29,6 @@ pub(super) const STAGE_KEYS: [&str; 6] = [
     PROCESS_ROLES,
     ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 ];
-/// Kafka's default of `reserved.broker.max.id`.
-const CONFIGURED_ID_MAX: i32 = 1000;
 
 pub(super) fn controller_listeners(file: &Properties) -> impl Iterator<Item = &str> {
     list_elements(file.get(CONTROLLER_LISTENER_NAMES).unwrap_or_default())
@@ -73,8 +72,8 @@ pub(super) fn reconstruct(
         }
     }
     take_own_secrets(&mut document, id);
-    if id.0 > CONFIGURED_ID_MAX {
-        document.set("broker.id.generation.enable", "false");
+    if is_reserved_id(document.values(), id) {
+        document.set(BROKER_ID_GENERATION_ENABLE, "false");
     }
     if file.get(AUTHORIZER_CLASS_NAME) == Some(STANDARD_AUTHORIZER) {
         let old = zookeeper

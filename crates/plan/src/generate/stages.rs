@@ -21,7 +21,12 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
     let release = context.releases.brokers[&broker.id];
     let mut document = translate::for_kafka_3(broker, release);
     match stage {
-        Stage::Original => return broker.file.document.clone(),
+        Stage::Original => {
+            document = broker.file.document.clone();
+            if !release.is_known || release.earliest >= KafkaVersion(0, 9, 0) {
+                translate::allow_id(&mut document, broker);
+            }
+        }
         Stage::Revert(_) => unreachable!("`Manifest::stages` does not list it"),
         Stage::Upgrade => {
             document.heading("Kafka 3.9 with the protocol of the brokers that are not upgraded yet");
@@ -72,8 +77,7 @@ fn migration_mode(document: &mut Document, context: &Context<'_>, broker: &Broke
     let id = broker.id.to_string();
     if broker.resolved.get(BROKER_ID) != Some(&id) {
         document.set(BROKER_ID, &id);
-        // Kafka otherwise rejects a configured id from the range of the generated ones.
-        document.set("broker.id.generation.enable", "false");
+        translate::allow_id(document, broker);
     }
 }
 

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, CONFIG_PROVIDERS, CONTROL_PLANE_LISTENER_NAME,
-    INTER_BROKER_LISTENER_NAME, INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
-    LOG_DIR, LOG_DIRS, PRINCIPAL_BUILDER_CLASS, PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL,
-    TRANSACTIONAL_ID_EXPIRATION_MS,
+    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, BROKER_ID, BROKER_ID_GENERATION_ENABLE, CONFIG_PROVIDERS,
+    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, INTER_BROKER_PROTOCOL_VERSION,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIR, LOG_DIRS, PRINCIPAL_BUILDER_CLASS,
+    PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL, TRANSACTIONAL_ID_EXPIRATION_MS,
 };
-use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols, listeners_for_old_keys};
+use kraft_bridge_config::legacy::{
+    DEFAULT_LISTENER, is_reserved_id, listener_protocols, listeners_for_old_keys,
+};
 use kraft_bridge_config::{Properties, inter_broker_name, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
@@ -52,7 +54,7 @@ const REMOVED_IN_4: [&str; 5] = [
 /// Keys of ZooKeeper mode. One that ends in a dot is a prefix.
 pub(super) const ZOOKEEPER_ONLY: [&str; 8] = [
     "authorizer.zookeeper.",
-    "broker.id.generation.enable",
+    BROKER_ID_GENERATION_ENABLE,
     CONTROL_PLANE_LISTENER_NAME,
     INTER_BROKER_PROTOCOL_VERSION,
     MESSAGE_FORMAT,
@@ -83,6 +85,7 @@ const NEEDED_AT_STARTUP: [&str; 3] = [ADVERTISED_LISTENERS, LISTENER_SECURITY_PR
 pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
     let mut document = broker.file.document.clone();
     replace_removed_in_3(&mut document, &broker.file, release.earliest);
+    allow_id(&mut document, broker);
     if release.is_known {
         keep_defaults(
             &mut document,
@@ -92,6 +95,16 @@ pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
         );
     }
     document
+}
+
+/// Disables the generation of ids if Kafka would otherwise reject the one in `document`. The operator may have copied a
+/// generated id into the file, and Kafka 0.8 has no reserved ids.
+pub(super) fn allow_id(document: &mut Document, broker: &Broker) {
+    let has_id = document.values().get(BROKER_ID).is_some_and(|id| id != "-1");
+    if has_id && is_reserved_id(&broker.resolved, broker.id) {
+        document.heading("Kafka otherwise rejects an id from the range of the generated ones");
+        document.set(BROKER_ID_GENERATION_ENABLE, "false");
+    }
 }
 
 /// Replaces the keys and classes of `original` that Kafka 3.x has removed or renamed since `source`.

@@ -22,6 +22,17 @@ pub(super) fn register(setup: &mut Setup, id: i32, host: &str) {
 }
 
 #[test]
+fn generated_id_in_the_file_is_allowed_in_each_stage_of_zookeeper_mode() {
+    let setup = Setup::new(&[&PLAIN.replace("broker.id=1\n", "broker.id=1001\n")]);
+
+    let generated = setup.online().release("2.8.2").generate();
+
+    for stage in [Stage::Original, Stage::Upgrade, Stage::Migration, Stage::Rollback] {
+        generated.assert(1001, stage, &["broker.id.generation.enable=false"]);
+    }
+}
+
+#[test]
 fn file_without_an_id_is_matched_by_its_listeners() {
     let mut setup = Setup::new(&[&PLAIN.replace("broker.id=1\n", "")]).online();
     register(&mut setup, 1001, "b2");
