@@ -199,7 +199,7 @@ pub(super) fn adopt(request: &PlanRequest, begun: Begun<'_>) -> anyhow::Result<(
     adoption.complete_brokers(&cluster, &mut running);
     // A broker's release or protocol version can be older than the metadata version.
     let releases = versions::query(brokers, &cluster, &for_brokers).into_values();
-    let oldest = releases.chain(adoption.migration_protocol()).min();
+    let oldest = releases.flatten().chain(adoption.migration_protocol()).min();
     if let Some(oldest) =
         oldest.filter(|oldest| *oldest < origin.protocol && request.source_release.is_none())
     {

@@ -268,9 +268,13 @@ fn generate(
     let generator =
         generator.with_running(|id| running.remove(&id).unwrap_or_else(|| Err(reason.to_owned())))?;
     let reported = generator.endpoints().map(|(id, _)| {
-        let release = request.source_release.or(releases.get(&id).copied());
-        let protocol = protocols.get(&id).copied();
-        (id, ReportedVersions { release, protocol })
+        let release = releases.remove(&id).unwrap_or_else(|| Err(reason.to_owned()));
+        let versions = ReportedVersions {
+            release: request.source_release.or(release.as_ref().ok().copied()),
+            protocol: protocols.get(&id).copied(),
+            failure: release.err(),
+        };
+        (id, versions)
     });
     let reported = reported.collect();
     let mut random = [0; 32];

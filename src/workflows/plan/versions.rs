@@ -11,13 +11,13 @@ use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_observe::cluster::probe_release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_terminal::plain_text;
 use tokio::task::JoinSet;
 
-type Versions = BTreeMap<NodeId, KafkaVersion>;
+/// The release of each broker, or the reason why it is unknown.
+type Versions = BTreeMap<NodeId, Result<KafkaVersion, String>>;
 
-/// Returns the releases that the registered brokers report to a client with these properties.
-///
-/// Failures are only logged, because the generator reports each broker whose release remains unknown.
+/// Asks the registered brokers for their release, as a client with these properties.
 pub(super) fn query<'a>(
     endpoints: impl IntoIterator<Item = (NodeId, &'a Endpoint)>,
     cluster: &LegacyCluster,
@@ -26,8 +26,8 @@ pub(super) fn query<'a>(
     let registered = |(id, endpoint)| Some((id, endpoint, cluster.brokers.get(&id)?));
     let brokers: Vec<_> = endpoints.into_iter().filter_map(registered).collect();
     releases(&brokers, client).unwrap_or_else(|error| {
-        tracing::info!(%error, "Could not query the brokers' versions");
-        Versions::new()
+        let failed = brokers.iter().map(|(id, ..)| (*id, Err(plain_text(&error))));
+        failed.collect()
     })
 }
 
@@ -45,10 +45,13 @@ fn releases(brokers: &[(NodeId, &Endpoint, &Broker)], client: &Properties) -> an
     let responses = runtime()?.block_on(async {
         let mut probes = JoinSet::new();
         for &(id, endpoint, broker) in brokers {
-            let probe = probe_release(endpoint.clone(), settings.clone(), broker.clone());
-            probes.spawn(async move { Some((id, probe.await?.parse().ok()?)) });
+            let (probe, endpoint) = (
+                probe_release(endpoint.clone(), settings.clone(), broker.clone()),
+                endpoint.clone(),
+            );
+            probes.spawn(async move { (id, probe.await.map_err(|problem| format!("{endpoint} {problem}"))) });
         }
         probes.join_all().await
     });
-    Ok(responses.into_iter().flatten().collect())
+    Ok(responses.into_iter().collect())
 }

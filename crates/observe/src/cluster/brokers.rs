@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_bridge_health::version;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
@@ -80,13 +81,21 @@ impl BrokerProbes {
     }
 }
 
-/// Returns the release line of a broker in ZooKeeper mode; `None` if it does not respond.
+/// Returns the release line of a broker in ZooKeeper mode.
+///
+/// # Errors
+///
+/// The reason why it is unknown, as a predicate of the broker's address.
 pub async fn probe_release(
     endpoint: Endpoint,
     settings: ConnectionSettings,
     broker: Broker,
-) -> Option<&'static str> {
-    probe(endpoint, settings, broker).await.ok()?.version
+) -> Result<KafkaVersion, String> {
+    let process = probe(endpoint, settings, broker)
+        .await
+        .map_err(|failure| failure.reason)?;
+    let release = process.version.and_then(|version| version.parse().ok());
+    release.ok_or_else(|| "supports the request versions of no known release".to_owned())
 }
 
 async fn probe(

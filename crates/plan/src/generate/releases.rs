@@ -22,12 +22,14 @@ const READS_NEWER_RECORDS: KafkaVersion = KafkaVersion(3, 4, 1);
 pub(super) const BRIDGE: Release = Release::V3_9;
 
 /// The versions that a running broker reported. `None` if it did not.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ReportedVersions {
     /// The broker's release.
     pub release: Option<KafkaVersion>,
     /// The broker's `inter.broker.protocol.version`.
     pub protocol: Option<KafkaVersion>,
+    /// The reason why the broker did not report its release.
+    pub failure: Option<String>,
 }
 
 /// The detected release of one broker.
@@ -58,7 +60,7 @@ impl Releases {
         options: &Options,
     ) -> Result<Releases, GenerateError> {
         let release = |broker: &Broker| {
-            let reported = reported.get(&broker.id).copied().unwrap_or_default();
+            let reported = reported.get(&broker.id).cloned().unwrap_or_default();
             (broker.id, BrokerRelease::new(broker, cluster, reported))
         };
         let releases: BTreeMap<_, _> = brokers.iter().map(release).collect();
@@ -72,9 +74,10 @@ impl Releases {
         .with_upgrade(options.method);
         // An upgrade with a guessed protocol version could lower it, which Kafka does not support.
         if let Some(id) = releases.unknown().next().filter(|_| is_online) {
+            let failure = reported.get(&id).and_then(|versions| versions.failure.as_deref());
             return Err(invalid(format!(
-                "the release of broker {id} is unknown, because it did not respond; check that it runs and \
-                 that this host can connect to it, or pass --source-release"
+                "the release of broker {id} is unknown: {}; fix that, or pass --source-release",
+                failure.unwrap_or("it has not reported one")
             )));
         }
         let newest = releases

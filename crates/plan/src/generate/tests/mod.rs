@@ -71,7 +71,7 @@ impl Setup {
             },
             reported: ReportedVersions {
                 release: Some(KafkaVersion(3, 9, 0)),
-                protocol: None,
+                ..ReportedVersions::default()
             },
         }
     }
@@ -112,7 +112,10 @@ impl Setup {
             BrokerFile::load(&write(&index.to_string(), text), Some(&jaas), &View::LOCAL)
         });
         let generator = Generator::new(files.collect::<Result<_, _>>()?, &self.cluster)?;
-        let reported = generator.endpoints().map(|(id, _)| (id, self.reported)).collect();
+        let reported = generator
+            .endpoints()
+            .map(|(id, _)| (id, self.reported.clone()))
+            .collect();
         generator.generate(&self.options, &reported, [7; 32])
     }
 

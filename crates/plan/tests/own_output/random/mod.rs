@@ -56,9 +56,9 @@ impl RandomPlan {
         let generator = Generator::new(files.try_collect()?, &cluster)?;
         let versions = ReportedVersions {
             release: Some(version),
-            protocol: None,
+            ..ReportedVersions::default()
         };
-        let reported = (1..=brokers).map(|id| (NodeId(id), versions)).collect();
+        let reported = (1..=brokers).map(|id| (NodeId(id), versions.clone())).collect();
         let generated = generator.generate(&options, &reported, [7; 32])?;
         Ok(RandomPlan {
             plan: write_plan(directory, &generated),
