@@ -10,7 +10,7 @@ use kraft_bridge_diagnostics::{
 };
 use kraft_bridge_guard::clients::{Assessment, topic_findings};
 use kraft_bridge_guard::data::DataCheckOptions;
-use kraft_bridge_guard::transactions::SKIPS_MARKERS_SINCE;
+use kraft_bridge_guard::transactions::{SKIPS_MARKERS_SINCE, has_transaction_api};
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
@@ -21,6 +21,8 @@ use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::rpc::MetadataRequest;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_site::systemd::HostChanges;
 use kraft_bridge_site::{Placement, local_hosts};
@@ -36,6 +38,8 @@ const CONNECTIONS: &str = "connections to the brokers";
 const NO_VERSIONS: &str = "a broker's request versions are unknown";
 const NO_QUORUM: &str = "the controllers do not respond";
 const NOT_LIVE: &str = "the source is not a live cluster";
+const NO_TRANSACTION_API: &str =
+    "brokers before Kafka 3.0 do not list them; `apply` reads the brokers' files";
 /// The reason for a check that has a finding for each gap.
 const SEE_FINDINGS: &str = "see the warnings";
 /// The reasons to skip a check that leave nothing unchecked in `apply`.
@@ -158,7 +162,7 @@ pub(crate) fn check_plan_with(
     let (connections, skipped) = match (is_live, running.is_empty()) {
         _ if is_outdated => (Vec::new(), Some(NO_QUORUM)),
         (true, false) if is_old => (Vec::new(), Some("the brokers may be older than Kafka 1.0")),
-        (true, false) => (connection_findings(plan, &running, is_started), None),
+        (true, false) => (connection_findings(plan, &cluster, &running, is_started), None),
         (true, true) => (Vec::new(), Some(NO_BROKERS)),
         (false, _) => (Vec::new(), Some(NOT_LIVE)),
     };
@@ -308,7 +312,12 @@ fn check_sessions(
 }
 
 /// Connects and authenticates to each running broker with `broker-client.properties`, and checks its log directories.
-fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec<Finding> {
+fn connection_findings(
+    plan: &Plan,
+    cluster: &LegacyCluster,
+    running: &[NodeId],
+    is_started: bool,
+) -> Vec<Finding> {
     let (path, route) = (plan.broker_client(), &plan.view.route);
     let connect = || anyhow::Ok(BrokerClient::new(&ClientConfig::load(&path, &plan.view)?)?);
     let unreachable = |problem: String| Code::BrokerUnreachable.at(path.display().to_string(), problem);
@@ -321,10 +330,21 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
     let log_dirs = described
         .iter()
         .filter_map(|(id, config)| Some(config.as_ref().ok()?.unusable_log_dirs(*id)));
+    // Unlike ApiVersions, this request needs a login.
+    let request = MetadataRequest {
+        topics: Some(Vec::new()),
+        ..Default::default()
+    };
     let failures = nodes.iter().filter_map(|node| {
         let endpoint = node.broker.as_ref()?;
-        let error = client.connect(endpoint).err()?;
-        let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
+        let problem = match client.send(endpoint, &request) {
+            Ok(response) => return other_cluster(plan, node.id, response.cluster_id.as_deref()?),
+            Err(error) => format!("broker {} at {endpoint} {error}", node.id),
+        };
+        let finding = unreachable(match listener_protocol(cluster, node.id, endpoint) {
+            Some(protocol) => format!("{problem} (the listener's protocol is {protocol})"),
+            None => problem,
+        });
         // A broker that `apply` has just stopped stays registered until its session expires.
         Some(
             if is_started && !broker_responds(plan, endpoint) && route.require_reliable_probes().is_ok() {
@@ -335,6 +355,36 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
         )
     });
     failures.chain(log_dirs.flatten()).collect()
+}
+
+/// Reports the transactions that hang, and those that a rolling restart would leave without a marker.
+fn transaction_findings(plan: &Plan) -> anyhow::Result<Vec<Finding>> {
+    let (mut checker, mut findings) = (DataCheckOptions::for_plan(plan).prepare()?, Vec::new());
+    if has_transaction_api(&plan.manifest) {
+        findings.extend(checker.find_hanging_transactions()?);
+    }
+    if plan.manifest.method == Method::Online && plan.manifest.release >= SKIPS_MARKERS_SINCE {
+        findings.extend(checker.find_unreplicated_transactions()?);
+    }
+    Ok(findings)
+}
+
+/// Reports a broker that does not belong to the cluster in the ZooKeeper that this host has read.
+fn other_cluster(plan: &Plan, broker: NodeId, cluster_id: &str) -> Option<Finding> {
+    let expected = &plan.manifest.cluster_id;
+    (cluster_id != expected).then(|| {
+        let problem = format!("the plan is for cluster {expected}, but broker {broker} is in cluster {cluster_id}");
+        Code::PlanForOtherCluster
+            .at(format!("broker {broker}"), problem)
+            .with_fix("make zookeeper.connect in the broker's file lead to its ensemble from this host, and plan again")
+    })
+}
+
+/// Returns the security protocol that a broker has registered for `endpoint`.
+fn listener_protocol(cluster: &LegacyCluster, broker: NodeId, endpoint: &Endpoint) -> Option<&'static str> {
+    let mut listeners = cluster.brokers.get(&broker)?.endpoints.values();
+    let listener = listeners.find(|listener| listener.address() == *endpoint)?;
+    Some(listener.security_protocol.name())
 }
 
 impl PlanReport {
@@ -381,18 +431,19 @@ impl PlanReport {
     fn add_transactions(&mut self, plan: &Plan, accepted: &[Acceptance]) {
         let is_connected =
             |it: &Check| it.name == CONNECTIONS && it.not_checked.is_none() && it.blockers == 0;
-        let is_exposed =
-            plan.manifest.method == Method::Online && plan.manifest.release >= SKIPS_MARKERS_SINCE;
-        if is_exposed && self.checks.iter().any(is_connected) {
-            let found = DataCheckOptions::for_plan(plan)
-                .prepare()
-                .and_then(|it| it.find_unreplicated_transactions());
-            let skipped = found
-                .is_err()
-                .then_some("DescribeProducers failed; `apply` reads the brokers' files");
-            self.prepend("transactions", found.unwrap_or_default(), skipped, accepted);
-            self.checks.rotate_left(1);
+        if !self.checks.iter().any(is_connected) {
+            return;
         }
+        let (findings, skipped) = match transaction_findings(plan) {
+            Ok(findings) if has_transaction_api(&plan.manifest) => (findings, None),
+            Ok(findings) => (findings, Some(NO_TRANSACTION_API)),
+            Err(_) => (
+                Vec::new(),
+                Some("DescribeProducers failed; `apply` reads the brokers' files"),
+            ),
+        };
+        self.prepend("transactions", findings, skipped, accepted);
+        self.checks.rotate_left(1);
     }
 
     /// Adds a line to a verdict that does not cover the clients.
@@ -496,7 +547,7 @@ mod tests {
         };
         fs::write(plan.broker_client(), "").unwrap();
         let check = |is_started| {
-            let findings = connection_findings(&plan, &[NodeId(1)], is_started);
+            let findings = connection_findings(&plan, &LegacyCluster::default(), &[NodeId(1)], is_started);
             Vec::from_iter(findings.iter().map(|finding| (finding.code, finding.severity)))
         };
         assert_eq!(check(false), [(Code::BrokerUnreachable, Severity::Blocker)]);

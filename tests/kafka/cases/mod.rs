@@ -35,6 +35,7 @@ cases! {
     certificate_of_version_1,
     cleanup_delete_unmigrated,
     cleanup_offsets_in_use,
+    command_config_without_sasl,
     confluent_observers,
     confluent_tiered_topic,
     controller_name_is_loopback_on_its_host,
@@ -65,6 +66,8 @@ cases! {
     topic_recreated_over_its_log,
     topic_timestamp_limit,
     zookeeper_log_dir_without_logs,
+    zookeeper_of_another_cluster,
+    zookeeper_on_localhost,
     [soak]
     plugins_built_for_old_release,
     principal_builder_with_own_format,

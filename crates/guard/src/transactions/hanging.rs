@@ -18,9 +18,10 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
 use super::markers::hanging_finding;
+use crate::data::DataChecker;
 use crate::data::baseline::{Baseline, TopicPartition};
 use crate::data::fetch::{
-    Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, by_partition, by_topic, checked, connect,
+    Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, by_partition, by_topic, checked, connect, locate,
 };
 use crate::data::live::{FetchError, Fetched, get};
 
@@ -49,25 +50,54 @@ pub(super) fn find_hanging<'a>(
         let (topic, index) = partition.name.rsplit_once('-')?;
         Some(((topic.to_owned(), index.parse().ok()?), partition.leader))
     });
-    let mut findings = Vec::new();
-    for ((topic, index), result) in Fetcher::new(&mut client, endpoints).hanging(&leaders.collect()) {
-        let name = format!("{topic}-{index}");
-        match result {
-            Ok(open) => findings.extend(
-                open.iter()
-                    .map(|&(producer, start)| hanging_finding(point, &name, producer, start)),
-            ),
-            Err(error) => {
-                let finding = Code::TransactionsNotChecked
-                    .at(name, format!("cannot read the open transactions: {error}"));
-                findings.push(finding.with_severity(Severity::Warning));
-            }
+    Ok(Fetcher::new(&mut client, endpoints).hanging_findings(&leaders.collect(), point))
+}
+
+impl DataChecker {
+    /// Like [`find_hanging`] before the first restart, for the partitions that the brokers report.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no broker responds.
+    pub fn find_hanging_transactions(&mut self) -> anyhow::Result<Vec<Finding>> {
+        let (mut fetcher, live) = locate(&mut self.client, &self.bootstrap)?;
+        if !live
+            .partitions
+            .keys()
+            .any(|(topic, _)| topic == TRANSACTIONS_TOPIC)
+        {
+            return Ok(Vec::new());
         }
+        let leader = |key| get(&live.partitions, key).ok()?.leader;
+        let leaders = live.partitions.keys().map(|key| (key.clone(), leader(key)));
+        Ok(fetcher.hanging_findings(&leaders.collect(), RestartPoint::Rolling))
     }
-    Ok(findings)
 }
 
 impl Fetcher<'_> {
+    fn hanging_findings(
+        &mut self,
+        leaders: &BTreeMap<TopicPartition, Option<NodeId>>,
+        point: RestartPoint,
+    ) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for ((topic, index), result) in self.hanging(leaders) {
+            let name = format!("{topic}-{index}");
+            match result {
+                Ok(open) => findings.extend(
+                    open.iter()
+                        .map(|&(producer, start)| hanging_finding(point, &name, producer, start)),
+                ),
+                Err(error) => {
+                    let finding = Code::TransactionsNotChecked
+                        .at(name, format!("cannot read the open transactions: {error}"));
+                    findings.push(finding.with_severity(Severity::Warning));
+                }
+            }
+        }
+        findings
+    }
+
     /// Returns the hanging transactions in the partitions that have a leader. One without an entry has none.
     pub(crate) fn hanging(
         &mut self,

@@ -25,3 +25,4 @@ pub(crate) use self::judge::RestartCheck;
 pub use self::judge::unknown;
 pub use self::markers::SKIPS_MARKERS_SINCE;
 pub(crate) use self::markers::hanging_problem;
+pub use self::read::has_transaction_api;

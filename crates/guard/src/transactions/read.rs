@@ -13,7 +13,7 @@ use kraft_bridge_node::task::revert::exports;
 use kraft_bridge_node::task::{ReadCoordinators, ReadProducers};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::restart::RestartPoint;
-use kraft_bridge_plan::{Plan, Program};
+use kraft_bridge_plan::{Manifest, Plan, Program};
 use kraft_bridge_protocol::NodeId;
 
 use super::hanging::find_hanging;
@@ -42,12 +42,16 @@ impl Topology {
     }
 }
 
-/// Returns false while a broker runs an old release that lacks the requests of KIP-664.
+/// Returns false if the source release lacks the requests of KIP-664.
+pub fn has_transaction_api(manifest: &Manifest) -> bool {
+    let source = manifest.source_release.parse::<KafkaVersion>();
+    !source.is_ok_and(|release| release.line() < (3, 0))
+}
+
+/// Returns false while a broker runs such a release.
 pub(super) fn can_describe_transactions(expected: Expected<'_>) -> bool {
-    let source = expected.manifest.source_release.parse::<KafkaVersion>();
     let mut launches = expected.position.running.values();
-    let runs_source = launches.any(|launch| launch.program == Program::KafkaOld);
-    !(runs_source && source.is_ok_and(|release| release.line() < (3, 0)))
+    has_transaction_api(expected.manifest) || launches.all(|launch| launch.program != Program::KafkaOld)
 }
 
 pub(super) fn topology(context: &mut Context<'_>, point: RestartPoint) -> anyhow::Result<Topology> {

@@ -21,7 +21,7 @@ impl DataChecker {
     /// # Errors
     ///
     /// Fails if the producers of such a partition cannot be read, as before Kafka 2.8.
-    pub fn find_unreplicated_transactions(mut self) -> anyhow::Result<Vec<Finding>> {
+    pub fn find_unreplicated_transactions(&mut self) -> anyhow::Result<Vec<Finding>> {
         let (mut fetcher, live) = locate(&mut self.client, &self.bootstrap)?;
         let logs = live
             .partitions

@@ -5,8 +5,9 @@ use std::{fs, thread};
 
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, pause};
+use kraft_bridge_harness::{HookedOptions, Process, Properties, Tool, Tools, pause};
 
+use super::assert_finding;
 use crate::plan::migration::{APPLY, Migration};
 
 const COORDINATOR: i32 = 1;
@@ -44,6 +45,50 @@ fn start(name: &str, version: &'static str, coordinators: &str) -> Migration {
     let calls = topics.map(|command| migration.cluster.clients.witness("admin", &command));
     Tools::new(WITNESS).unwrap().run(&calls).unwrap();
     migration
+}
+
+#[test]
+#[ignore = "soak test"]
+fn plan_reports_a_hanging_transaction_until_it_is_aborted() {
+    let migration = start("plan-hanging-transaction", KAFKA_3_9, "1");
+    let cluster = &migration.cluster;
+    let command = format!("commit-later ledger {}", cluster.dir.display());
+    let producer = Tools::new(WITNESS)
+        .unwrap()
+        .command(&cluster.clients.workload("admin", &command));
+    let mut producer = Process::start("producer", producer, &cluster.dir.join("producer.out")).unwrap();
+    producer
+        .wait_until(Duration::from_mins(2), |_| Ok(cluster.dir.join("open").exists()))
+        .unwrap();
+    producer.kill().unwrap();
+    // The coordinator forgets the transaction.
+    cluster.hook.stop(&[COORDINATOR]).unwrap();
+    for index in 0..2 {
+        fs::remove_dir_all(
+            cluster.brokers[0]
+                .log_dir
+                .join(format!("__transaction_state-{index}")),
+        )
+        .unwrap();
+    }
+    cluster
+        .hook
+        .start(COORDINATOR, "kafka-old", &cluster.dir.join("broker-1.properties"))
+        .unwrap();
+    cluster.clients.wait_until_in_sync().unwrap();
+    migration.plan("offline", "");
+
+    assert_finding(
+        &migration.run("preflight plan", 0),
+        "warning[hanging-transaction]",
+        "ledger-0",
+    );
+
+    migration.admin(
+        Tool::Transactions,
+        "abort --topic ledger --partition 0 --start-offset 0",
+    );
+    assert!(!migration.run("preflight plan", 0).contains("transaction]"));
 }
 
 #[test]
