@@ -61,6 +61,8 @@ cases! {
     registration_restored_from_backup,
     setting_outside_the_file,
     store_password_from_provider,
+    throttle_left_over,
+    tls_error_hidden_by_unknown_release,
     topic_id_dropped_by_tool,
     topic_id_reassigned,
     topic_recreated_over_its_log,

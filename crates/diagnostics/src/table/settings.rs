@@ -224,6 +224,12 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "start any stopped broker, and run `kraft-bridge plan --refresh PLAN`. For a broker that is \
             permanently gone, add --remove-broker with its id",
         file_check: FileCheck::Cluster;
+    ThrottleLeftOver = "throttle-left-over", Warning,
+        summary: "a topic still has the throttle of an earlier reassignment",
+        impact: "a restarted broker catches up slowly, or never if producers write faster",
+        fix: "remove it with `kafka-configs.sh --alter --topic TOPIC --delete-config \
+            leader.replication.throttled.replicas,follower.replication.throttled.replicas`",
+        file_check: FileCheck::Cluster;
     BrokerUnreachable = "broker-unreachable", Blocker(ByCode),
         summary: "a running broker does not accept a connection with the plan's settings",
         impact: "the migration would stop at a step that connects to it",

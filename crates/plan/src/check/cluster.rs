@@ -2,7 +2,9 @@
 
 use std::fs;
 
+use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_health::{PartitionHealth, StaticConfig};
 use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_migration::translate::ids;
 
@@ -42,7 +44,37 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster, is_started: bool) -
             findings.extend(changed_original(plan, node));
         }
     }
+    if manifest.method == Method::Online {
+        findings.extend(leftover_throttles(cluster));
+    }
     findings
+}
+
+/// Reports the topics whose replicas would catch up slowly after each restart.
+fn leftover_throttles(cluster: &LegacyCluster) -> Vec<Finding> {
+    // The health takes a pass over all partitions.
+    let mut keys = cluster.topic_configs.values().flat_map(|configs| configs.keys());
+    if !keys.any(|key| key.ends_with(".throttled.replicas")) {
+        return Vec::new();
+    }
+    let partitions = cluster
+        .health(StaticConfig::default())
+        .partitions
+        .unwrap_or_default();
+    let topics = partitions
+        .iter()
+        .into_group_map_by(|partition| partition.name.rsplit_once('-').map(|(topic, _)| topic));
+    let finding = |(topic, partitions): (Option<&str>, Vec<&PartitionHealth>)| {
+        let rate = partitions
+            .iter()
+            .filter_map(|partition| partition.throttle)
+            .min()?;
+        let problem =
+            format!("replication is throttled to {rate} bytes/s, but no reassignment is in progress");
+        let is_leftover = !partitions.iter().any(|partition| partition.is_reassigning);
+        is_leftover.then_some(Code::ThrottleLeftOver.at_key("topic", topic?, problem))
+    };
+    topics.into_iter().filter_map(finding).collect()
 }
 
 /// Reports the brokers that are registered or have replicas, but are not in the plan.
