@@ -6,7 +6,7 @@ use kraft_bridge_config::keystore::{load_key_store, pem_certificates};
 use kraft_bridge_config::legacy::advertised_endpoints;
 use kraft_bridge_config::tls::covers_host;
 use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, legacy_control_listener};
-use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::is_loopback;
@@ -111,13 +111,7 @@ impl Cluster<'_> {
             if let Err(error) = check_workload(self, &workload) {
                 findings.push(image_blocker(&workload.image, &error));
             } else if workload.program == Program::KafkaNew && self.plan.manifest.hands_over() {
-                // The migration itself does not depend on it.
-                findings.extend(
-                    self.check_hand_over(&[workload.node])
-                        .1
-                        .into_iter()
-                        .map(|it| it.with_severity(Severity::Warning)),
-                );
+                findings.extend(self.check_hand_over(&[workload.node]).1);
             }
         }
         Ok(findings)

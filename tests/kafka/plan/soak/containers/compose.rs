@@ -25,10 +25,9 @@ fn anonymous_volume_migrates_offline_and_reverts() {
     let traffic = Traffic::start(&host, "migration", SENDS);
     host.script("images overriding failing");
     let image = "kraft-bridge-test/overriding:1";
-    host.kraft_bridge(
-        &format!("plan {PROJECT} --method offline --dynamic-quorum --image {image} --output plan"),
-        0,
-    );
+    let plan = format!("plan {PROJECT} --method offline --dynamic-quorum --image {image} --output plan");
+    assert_contains(&host.kraft_bridge(&plan, 1), "error[hand-over-unavailable]");
+    host.kraft_bridge("plan --refresh plan --accept hand-over-unavailable", 0);
     host.kraft_bridge("rehearse plan", 0);
 
     assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
@@ -38,6 +37,8 @@ fn anonymous_volume_migrates_offline_and_reverts() {
         !processes.contains("kafka.Kafka"),
         "`up` started the stopped broker"
     );
+    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    host.kraft_bridge(&format!("plan --refresh plan --image {image}"), 0);
     abandon_hand_over(
         &host,
         &["error[hand-over-unavailable]", "num.partitions=7"],
