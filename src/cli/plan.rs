@@ -182,6 +182,7 @@ impl Plan {
         let (images, location) = (self.containers.image.clone(), self.containers.open()?);
         let request = PlanRequest {
             view: View::LOCAL,
+            first_host: None,
             accepted: self.accept.clone(),
             claims: Vec::new(),
             options: Options {

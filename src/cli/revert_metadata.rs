@@ -59,6 +59,7 @@ impl RevertMetadata {
         };
         let output = revert_metadata(&MetadataRevert {
             view: View::LOCAL,
+            client: Default::default(),
             backup: self
                 .backup
                 .unwrap_or_else(|| self.from.join("zookeeper-backup.capture")),

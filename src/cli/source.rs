@@ -44,6 +44,7 @@ impl From<&SourceArgs> for Source {
         let args = args.clone();
         Source {
             view: View::LOCAL,
+            client: Default::default(),
             password_encoder: None,
             from: args.from,
             old_config: args.old_config,

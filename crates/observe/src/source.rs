@@ -19,7 +19,7 @@ use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::capture::{
     Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
 };
-use kraft_bridge_migration::config::{ZkBrokerConfig, encoder_secrets};
+use kraft_bridge_migration::config::{ZkBrokerConfig, ZookeeperClient, encoder_secrets};
 use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::ZookeeperInput;
@@ -58,6 +58,8 @@ pub struct Source {
     pub password_encoder: Option<PasswordEncoder>,
     /// The files and the network of the cluster, including its controllers.
     pub view: View,
+    /// The settings that replace those in the broker's file for the connection to a live ensemble.
+    pub client: ZookeeperClient,
 }
 
 /// A source that has been fully read and decoded.
@@ -100,6 +102,7 @@ impl Source {
             zookeeper_log_dir: None,
             password_encoder: None,
             view: view.clone(),
+            client: ZookeeperClient::default(),
         }
     }
 
@@ -108,6 +111,7 @@ impl Source {
         Source {
             zookeeper_jaas: plan.existing_zookeeper_jaas(),
             password_encoder: encoder_secrets::encoder(&plan.encoder_secrets()),
+            client: plan.zookeeper_client(),
             ..Source::new(plan.old_config().to_string_lossy(), &plan.view)
         }
     }
@@ -309,7 +313,7 @@ impl Source {
             (None, SourceKind::BrokerConfig) => Path::new(&self.from),
             (None, _) => return Ok(None),
         };
-        let mut broker = ZkBrokerConfig::load(file, &self.view)?;
+        let mut broker = ZkBrokerConfig::load(file, &self.view)?.with_client(&self.client);
         broker.password_encoder = self.password_encoder.clone().or(broker.password_encoder);
         Ok(Some(broker))
     }

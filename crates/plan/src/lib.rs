@@ -27,6 +27,7 @@ mod revert_target;
 mod runbook;
 mod running;
 pub mod sequencer;
+pub mod zookeeper;
 
 pub use alerts::alert_rules;
 pub use confirmed::ConfirmedResources;

@@ -12,6 +12,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 
 use crate::sequencer::step::included;
+use crate::zookeeper::ZookeeperAddress;
 use crate::{ControllerKind, Host};
 
 /// The cluster and the method of a plan.
@@ -60,6 +61,9 @@ pub struct Manifest {
     /// The brokers that `plan --refresh` has removed. A run unregisters them from the controllers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_brokers: Vec<NodeId>,
+    /// The address of ZooKeeper, if the operator's host does not use the brokers'.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zookeeper: Option<Box<ZookeeperAddress>>,
 }
 
 /// A migration method.

@@ -6,4 +6,4 @@ mod zk_broker;
 mod zookeeper;
 
 pub use online_migration::OnlineMigrationConfig;
-pub use zk_broker::{ALLOW_EVERYONE, ZkBrokerConfig};
+pub use zk_broker::{ALLOW_EVERYONE, ZkBrokerConfig, ZookeeperClient};

@@ -9,11 +9,12 @@
 //!
 //! The keys and their defaults are those of Kafka's `KafkaConfig` up to 3.9.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::keys::{
     AUTHORIZER_CLASS_NAME, BROKER_ID, DELEGATION_TOKEN_MASTER_KEY, DELEGATION_TOKEN_SECRET_KEY,
-    MIN_INSYNC_REPLICAS, PROCESS_ROLES, SUPER_USERS,
+    MIN_INSYNC_REPLICAS, PROCESS_ROLES, SUPER_USERS, ZOOKEEPER_CONNECT,
 };
 use kraft_bridge_config::{ConfigError, Properties, View, log_dirs, super_users};
 use kraft_bridge_protocol::{NodeId, Secret};
@@ -31,6 +32,15 @@ use crate::zk::{ConnectOptions, SCHEME};
 pub const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 const DELETE_TOPIC_ENABLE: &str = "delete.topic.enable";
 
+/// The settings with which this host reaches the brokers' ensemble, as far as the brokers' own do not work here.
+#[derive(Clone, Debug, Default)]
+pub struct ZookeeperClient {
+    /// The brokers' `zookeeper.connect`.
+    pub replaced: String,
+    /// The values that replace those in a broker's file, by key.
+    pub settings: Secret<BTreeMap<String, String>>,
+}
+
 /// The configuration of one broker in ZooKeeper mode.
 #[derive(Clone, Debug)]
 pub struct ZkBrokerConfig {
@@ -42,6 +52,8 @@ pub struct ZkBrokerConfig {
     zookeeper: ConnectOptions,
     /// The authorizer's separate ensemble or chroot, if any (`authorizer.zookeeper.url`).
     acl_store: Option<ConnectOptions>,
+    /// The settings that replace the file's in [`ZkBrokerConfig::connections`].
+    client: Secret<BTreeMap<String, String>>,
     /// `authorizer.class.name`, if any.
     pub authorizer: Option<String>,
     /// `super.users`, as written.
@@ -107,6 +119,7 @@ impl ZkBrokerConfig {
             log_dirs: log_dirs(properties)?,
             zookeeper,
             acl_store,
+            client: Secret::default(),
             authorizer,
             super_users: properties.string(SUPER_USERS)?.map(str::to_owned),
             allow_everyone: flag(ALLOW_EVERYONE)?,
@@ -122,6 +135,15 @@ impl ZkBrokerConfig {
             path: properties.path().to_owned(),
             properties: properties.clone(),
         })
+    }
+
+    /// Makes [`ZkBrokerConfig::connections`] use the settings of `client`, unless the file has another ensemble.
+    #[must_use]
+    pub fn with_client(mut self, client: &ZookeeperClient) -> ZkBrokerConfig {
+        if self.properties.get(ZOOKEEPER_CONNECT) == Some(&client.replaced) {
+            self.client = client.settings.clone();
+        }
+        self
     }
 
     /// Returns `zookeeper.connect` as a `zk://` URI.
@@ -140,7 +162,12 @@ impl ZkBrokerConfig {
     ///
     /// [`ConfigError`] if a `zookeeper.ssl.*` setting is invalid.
     pub fn connections(&self) -> Result<(ConnectOptions, Option<ConnectOptions>), ConfigError> {
-        let properties = Properties::load(&self.path, self.properties.view())?;
+        let overrides = self
+            .client
+            .0
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.as_str()));
+        let properties = Properties::load(&self.path, self.properties.view())?.with_overrides(overrides);
         let options = |owner| connect_options(&properties, owner);
         let acls = self.acl_store.as_ref().map(|_| options(ZkClientRole::Authorizer));
         Ok((options(ZkClientRole::Broker)?, acls.transpose()?))

@@ -51,6 +51,28 @@ const TRUST_STORE: [Key; 3] = [
 
 const DEFAULT_SESSION_TIMEOUT_MS: u64 = 18_000;
 
+/// Adds the TLS settings that a broker takes from the system properties of ZooKeeper's client, unless its file has them.
+fn with_system_properties(properties: &Properties) -> Properties {
+    let value = |name: &str| properties.view().system_property(name);
+    let mut defaults = vec![(SSL_ENABLE[0], value("zookeeper.client.secure"))];
+    for (keys, store) in [(KEY_STORE, "keyStore"), (TRUST_STORE, "trustStore")] {
+        let names = ["location", "type", "password"].map(|field| format!("zookeeper.ssl.{store}.{field}"));
+        defaults.extend(
+            keys.iter()
+                .zip(names)
+                .map(|([key, _], name)| (*key, value(&name))),
+        );
+    }
+    let is_disabled = value("zookeeper.ssl.hostnameVerification").is_some_and(|flag| flag != "true");
+    defaults.push((IDENTIFICATION[0], is_disabled.then(String::new)));
+    defaults.retain(|(key, _)| properties.get(key).is_none());
+    properties.with_overrides(
+        defaults
+            .iter()
+            .filter_map(|(key, value)| Some((*key, value.as_deref()?))),
+    )
+}
+
 /// Returns the ZooKeeper connection options from a broker's configuration.
 ///
 /// # Errors
@@ -60,6 +82,7 @@ pub(super) fn connect_options(
     properties: &Properties,
     role: ZkClientRole,
 ) -> Result<ConnectOptions, ConfigError> {
+    let properties = &with_system_properties(properties);
     let options = without_tls(properties, role)?;
     let tls = ZkSettings { properties, role }.tls()?;
     Ok(ConnectOptions { tls, ..options })
@@ -191,7 +214,8 @@ mod tests {
     use std::path::Path;
 
     use kraft_bridge_config::keystore::{KeyMaterialKind, load_key_store};
-    use kraft_bridge_protocol::Secret;
+    use kraft_bridge_config::{NodeCopies, View};
+    use kraft_bridge_protocol::{NodeId, Secret};
     use proptest::prelude::*;
 
     use super::*;
@@ -201,11 +225,30 @@ mod tests {
 
     fn decode(text: &str, role: ZkClientRole) -> Result<ConnectOptions, ConfigError> {
         let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
-        connect_options(&properties.resolved(&kraft_bridge_config::View::LOCAL), role)
+        connect_options(&properties.resolved(&View::LOCAL), role)
     }
 
     fn tls(extra: &str) -> Result<ClientTls, ConfigError> {
         decode(&format!("{TLS}{extra}"), ZkClientRole::Broker).map(|options| options.tls.unwrap())
+    }
+
+    #[test]
+    fn tls_settings_default_to_the_system_properties() {
+        let options = "-Dzookeeper.client.secure=true -Dzookeeper.ssl.hostnameVerification=false";
+        let node = NodeCopies {
+            id: NodeId(1),
+            root: "/copies".into(),
+            variables: Secret([("KAFKA_OPTS".to_owned(), options.to_owned())].into()),
+        };
+        let view = View::cluster(vec![node], Default::default(), Default::default());
+        for (extra, expected) in [("", Some(false)), ("zookeeper.ssl.client.enable=false", None)] {
+            let text = format!("zookeeper.connect=z1\n{extra}");
+            let file = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
+
+            let options = connect_options(&file.resolved(&view), ZkClientRole::Broker).unwrap();
+
+            assert_eq!(options.tls.map(|tls| tls.verify_host_name), expected);
+        }
     }
 
     #[test]

@@ -159,6 +159,7 @@ impl<'a> Revert<'a> {
         }
         revert_metadata(&MetadataRevert {
             view: self.plan.view.clone(),
+            client: self.plan.zookeeper_client(),
             exports,
             old_configs: self.configs(self.plan),
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),

@@ -17,6 +17,7 @@ use kraft_bridge_node::host::archive::Archive;
 use kraft_bridge_node::host::environment;
 use kraft_bridge_node::kafka::apache_version;
 use kraft_bridge_plan::generate::{Adoption, BrokerFile};
+use kraft_bridge_plan::zookeeper::servers;
 use kraft_bridge_plan::{Host, Manifest, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
@@ -28,7 +29,8 @@ use kraft_bridge_terminal::error_message;
 
 use super::controllers::{dedicated_ids, free_port};
 use super::{
-    NewPlan, PlanRequest, adopt, draft, require_own_references, source, with_zookeeper_credentials, write,
+    NewPlan, PlanRequest, adopt, draft, first_source, read_first, require_own_references,
+    with_zookeeper_credentials, write,
 };
 
 /// The options of `plan` for hosts.
@@ -150,16 +152,7 @@ fn read_cluster(
     let jaas = with_zookeeper_credentials(jaas)?;
     Ok(match adopt::detect(request, files) {
         Some(node) => adopt::read(request, files, node, jaas)?.cluster,
-        None => {
-            source(
-                &request.broker_configs[0],
-                request.from.clone(),
-                jaas,
-                &request.view,
-            )?
-            .read()?
-            .cluster
-        }
+        None => read_first(&first_source(request, &files[0], jaas)?)?,
     })
 }
 
@@ -201,6 +194,7 @@ fn read_files(
     directory: &Path,
 ) -> anyhow::Result<(Vec<BrokerFile>, Option<PathBuf>)> {
     request.view = fleet.view(directory, request.operator_files()?);
+    request.first_host = fleet.first_host();
     request.broker_configs = fleet.brokers().map(|(id, _)| config_of(directory, id)).collect();
     let files = fleet
         .processes()
@@ -289,16 +283,8 @@ fn ensemble(config: &Properties) -> anyhow::Result<Vec<Host>> {
 }
 
 fn zookeeper_hosts(config: &Properties) -> Vec<Host> {
-    let servers = config
-        .get(ZOOKEEPER_CONNECT)
-        .unwrap_or_default()
-        .split('/')
-        .take(1)
-        .flat_map(|it| it.split(','));
-    let hosts = servers
-        .map(str::trim)
-        .map(|server| server.parse().map_or(server.to_owned(), |it: Endpoint| it.host));
-    hosts
+    servers(config.get(ZOOKEEPER_CONNECT).unwrap_or_default())
+        .map(|server| server.host)
         .filter(|host| !is_loopback(host))
         .filter_map(|host| host.parse().ok())
         .collect()

@@ -9,6 +9,7 @@ mod refresh;
 mod summary;
 mod versions;
 mod write;
+mod zookeeper;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -23,6 +24,8 @@ use kraft_bridge_guard::clients::{ClientOptions, Clients};
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::zk::SCHEME;
 use kraft_bridge_observe::cluster::once::is_open;
 use kraft_bridge_observe::cluster::{Observer, RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
@@ -31,6 +34,7 @@ use kraft_bridge_plan::generate::{
     BrokerFile, Draft, Generated, Generator, Options, ReportedVersions, take_trust,
 };
 use kraft_bridge_plan::sequencer::Scope;
+use kraft_bridge_plan::zookeeper::has_loopback;
 use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
@@ -66,6 +70,8 @@ pub(crate) struct PlanRequest {
     pub(crate) claims: Vec<Claim>,
     /// The brokers' files and network, which are not an option.
     pub(crate) view: View,
+    /// The name by which SSH or Ansible reaches the first broker's host, which is not an option.
+    pub(crate) first_host: Option<String>,
 }
 
 impl PlanRequest {
@@ -231,9 +237,9 @@ fn generate(
     for file in &files {
         ZkBrokerConfig::decode(file.resolved())?;
     }
-    let first = request.broker_configs.first().context("pass --broker-config")?;
-    let mut source = source(first, request.from.clone(), zookeeper_jaas, view)?;
-    let mut cluster = source.read()?.cluster;
+    let first = files.first().context("pass --broker-config")?.clone();
+    let mut source = first_source(request, &first, zookeeper_jaas)?;
+    let mut cluster = read_first(&source)?;
     let mut doubts = identity::unregistered(&request.claims, &identity::registrations(&cluster));
     // A capture need not have the registrations.
     doubts.retain(|_| request.from.is_none());
@@ -281,6 +287,7 @@ fn generate(
     getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
     let mut generated = generator.generate(&request.options, &reported, random)?;
     generated.findings.append(&mut doubts);
+    generated.manifest.zookeeper = zookeeper::for_plan(request, &first, &generator).map(Box::new);
     Ok(generated)
 }
 
@@ -306,6 +313,30 @@ fn known(configs: RunningConfigs) -> BTreeMap<NodeId, RunningConfig> {
         .into_iter()
         .filter_map(|(id, config)| Some((id, config.ok()?)))
         .collect()
+}
+
+/// Returns `--from`, or else the ensemble of the `first` broker, which runs in ZooKeeper mode.
+fn first_source(request: &PlanRequest, first: &BrokerFile, jaas: Option<&Path>) -> anyhow::Result<Source> {
+    let elsewhere =
+        zookeeper::before_read(request, first).map(|address| format!("{SCHEME}{}", address.operator));
+    source(
+        first.resolved().path(),
+        request.from.clone().or(elsewhere),
+        jaas,
+        &request.view,
+    )
+}
+
+/// Reads a [`first_source`].
+fn read_first(source: &Source) -> anyhow::Result<LegacyCluster> {
+    let read = source.read().map(|captured| captured.cluster);
+    match source.from.strip_prefix(SCHEME) {
+        Some(connect) if has_loopback(connect) => read.context(
+            "cannot read ZooKeeper at a loopback address. If it runs on another host, pass a copy of each broker's file \
+             with an address in zookeeper.connect that this host can reach",
+        ),
+        _ => read,
+    }
 }
 
 /// Returns `from`, or else the ensemble in a broker's ZooKeeper-mode `config`.

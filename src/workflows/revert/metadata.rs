@@ -10,7 +10,7 @@ use kraft_bridge_files::atomic_file;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::capture::{Capture, CaptureFile};
-use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::config::{ZkBrokerConfig, ZookeeperClient};
 use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::online::rollback_preview::ZooKeeper;
@@ -47,6 +47,7 @@ pub(crate) struct MetadataRevert {
     pub(crate) mode: Mode,
     /// The brokers' files and network.
     pub(crate) view: View,
+    pub(crate) client: ZookeeperClient,
 }
 
 /// The effect of [`revert_metadata`].
@@ -140,6 +141,7 @@ impl Chroot {
     ) -> anyhow::Result<Chroot> {
         let source = Source {
             zookeeper_jaas: options.zookeeper_jaas.clone(),
+            client: options.client.clone(),
             ..Source::new(broker.path.to_string_lossy(), &options.view)
         };
         let SourceLocation::Live { cluster, .. } = source.locate()?.0 else {

@@ -214,6 +214,7 @@ pub(super) mod tests {
             has_dynamic_quorum: false,
             node_principals: Vec::new(),
             removed_brokers: Vec::new(),
+            zookeeper: None,
             accepted: Vec::new(),
             nodes: [1, 2, 3, 3000].map(node).into(),
         }

@@ -11,6 +11,9 @@ use kraft_bridge_protocol::text::short_list;
 
 use crate::{Expected, Origin, Verdict};
 
+/// The name of the target that stands for a controller's `zookeeper.connect`.
+pub(super) const ZOOKEEPER: &str = "ZooKeeper";
+
 /// A node, and the result of binding its controller's address.
 pub(crate) struct Candidate<'a> {
     pub(crate) node: &'a Node,
@@ -104,5 +107,12 @@ fn unreachable(target: Target, reason: &str, hosts: &[String], candidates: &[Can
     if let Some(Ok(bound)) = own.and_then(|candidate| candidate.listener.as_ref()) {
         problem += &format!("; the controller would listen on {bound}");
     }
-    Code::AddressUnusable.at(target.name, problem)
+    let finding = Code::AddressUnusable.at(&target.name, problem);
+    match target.name.as_str() {
+        ZOOKEEPER => finding.with_fix(
+            "open ZooKeeper's client port to the controllers, or set an address that they can reach as zookeeper.connect \
+             in their migration.properties",
+        ),
+        _ => finding,
+    }
 }

@@ -1,17 +1,20 @@
 //! Starts a probe in the place of each controller, and connects to it from every host.
 
 use std::collections::BTreeMap;
+use std::slice;
 
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
-use kraft_bridge_config::keys::CONTROL_PLANE_LISTENER_NAME;
+use kraft_bridge_config::keys::{CONTROL_PLANE_LISTENER_NAME, ZOOKEEPER_CONNECT};
 use kraft_bridge_node::task::probe::Target;
 use kraft_bridge_node::task::{Checked, Connect, StartProbe, StopProbe};
-use kraft_bridge_observe::cluster::once::zookeeper_servers;
-use kraft_bridge_plan::{Method, Node, Plan};
+use kraft_bridge_observe::cluster::once::is_zookeeper_open;
+use kraft_bridge_plan::{Method, Node, Plan, Stage, zookeeper};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_site::local_hosts;
 
-use super::judge::{Attempts, Candidate, Tasks};
+use super::judge::{Attempts, Candidate, Tasks, ZOOKEEPER};
 use crate::Context;
 
 /// Adds the way in which each node's tasks run to the results of its first task.
@@ -35,7 +38,7 @@ pub(super) fn candidates<'a>(
 
 /// Connects from the hosts of `nodes`, and from this one, to a probe of each controller among them.
 pub(super) fn try_connections(context: &mut Context<'_>, nodes: &[&Node]) -> anyhow::Result<Attempts> {
-    let (plan, servers) = (context.plan, servers_of_controllers(context.plan)?);
+    let (plan, brokers) = (context.plan, brokers_of_controllers(context.plan)?);
     let controllers = nodes
         .iter()
         .copied()
@@ -45,8 +48,9 @@ pub(super) fn try_connections(context: &mut Context<'_>, nodes: &[&Node]) -> any
         .iter()
         .map(|node| Target::probe(plan, node))
         .collect_vec();
-    let targets = |node: &Node| match node.controller {
-        Some(_) => Connect([&probes[..], &servers].concat()),
+    let ensembles = ensembles(plan, &controllers)?;
+    let targets = |node: &Node| match ensembles.get(&node.id) {
+        Some(ensemble) => Connect([&probes[..], &brokers, slice::from_ref(ensemble)].concat()),
         None => Connect(probes.clone()),
     };
     let results = context
@@ -76,30 +80,42 @@ pub(super) fn try_connections(context: &mut Context<'_>, nodes: &[&Node]) -> any
         exited.push(node.id);
     }
     // The gates report a server that is down.
-    failures.retain(|(target, _), _| !servers.contains(target) || target.connect().is_ok());
+    failures.retain(|(target, _), _| match target.name.as_str() {
+        ZOOKEEPER => is_zookeeper_open(plan).unwrap_or(true),
+        _ => !brokers.contains(target) || target.connect().is_ok(),
+    });
     Ok(Attempts { failures, exited })
 }
 
-/// Returns the servers of the old cluster that the controllers connect to.
-fn servers_of_controllers(plan: &Plan) -> anyhow::Result<Vec<Target>> {
-    if plan.manifest.method == Method::Offline {
+/// Returns the ZooKeeper servers in the file of each controller of an online migration.
+fn ensembles(plan: &Plan, controllers: &[&Node]) -> anyhow::Result<BTreeMap<NodeId, Target>> {
+    let mut ensembles = BTreeMap::new();
+    for node in controllers
+        .iter()
+        .filter(|_| plan.manifest.method == Method::Online)
+    {
+        let file = plan.load_config(node, Stage::Migration)?;
+        let servers = zookeeper::servers(file.get(ZOOKEEPER_CONNECT).unwrap_or_default());
+        ensembles.insert(node.id, server(ZOOKEEPER.to_owned(), servers.collect()));
+    }
+    Ok(ensembles)
+}
+
+/// Returns the brokers that the controllers of an online migration connect to.
+fn brokers_of_controllers(plan: &Plan) -> anyhow::Result<Vec<Target>> {
+    // The plan has only the address of the inter-broker listener.
+    let old = Properties::load(&plan.old_config(), &plan.view)?;
+    if old.non_empty(CONTROL_PLANE_LISTENER_NAME).is_some() {
         return Ok(Vec::new());
     }
-    let target = |name, endpoints| Target {
+    let target = |node: &Node| server(format!("broker {}", node.id), Vec::from_iter(node.broker.clone()));
+    Ok(plan.manifest.brokers().map(target).collect())
+}
+
+fn server(name: String, endpoints: Vec<Endpoint>) -> Target {
+    Target {
         name,
         endpoints,
         greeting: String::new(),
-    };
-    let mut servers = vec![target("ZooKeeper".to_owned(), zookeeper_servers(plan)?)];
-    // The plan has only the address of the inter-broker listener.
-    if Properties::load(&plan.old_config(), &plan.view)?
-        .non_empty(CONTROL_PLANE_LISTENER_NAME)
-        .is_none()
-    {
-        let brokers = plan.manifest.brokers();
-        servers.extend(
-            brokers.map(|node| target(format!("broker {}", node.id), Vec::from_iter(node.broker.clone()))),
-        );
     }
-    Ok(servers)
 }

@@ -363,6 +363,7 @@ impl Planned {
         let manifest = plan.manifest.clone();
         let first = manifest.brokers().next().context("the plan has no broker")?;
         let old = ZkBrokerConfig::load(&plan.config(first, stage), &plan.view_of(first))?;
+        let old = old.with_client(&plan.zookeeper_client());
         let (mut options, _) = old.connections()?;
         if let Some(file) = plan.existing_zookeeper_jaas() {
             options.credentials = Some(zookeeper_credentials(&file, &plan.view)?);

@@ -13,15 +13,13 @@ use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings};
 use kraft_bridge_plan::sequencer::ApacheProcess;
-use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_plan::{Method, Plan, zookeeper};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_tunnel::Route;
 use rayon::prelude::*;
 
 use super::{apache, interpret, port};
 use crate::metadata::KraftMetadata;
-
-const ZOOKEEPER_PORT: u16 = 2181;
 
 /// The state of a quorum that has a leader.
 pub struct QuorumState {
@@ -62,16 +60,11 @@ pub fn is_open(endpoint: &Endpoint, route: &Route) -> bool {
     route.probe(&endpoint.host, endpoint.port) == Some(true)
 }
 
-/// Returns the addresses of a plan's ZooKeeper servers.
+/// Returns the addresses of a plan's ZooKeeper servers, for this host.
 pub fn zookeeper_servers(plan: &Plan) -> anyhow::Result<Vec<Endpoint>> {
-    let (options, _) = ZkBrokerConfig::load(&plan.old_config(), &plan.view)?.connections()?;
-    let parse = |server: &str| {
-        server.parse().unwrap_or_else(|_| Endpoint {
-            host: server.to_owned(),
-            port: ZOOKEEPER_PORT,
-        })
-    };
-    Ok(options.servers.split(',').map(str::trim).map(parse).collect())
+    let broker = ZkBrokerConfig::load(&plan.old_config(), &plan.view)?;
+    let (options, _) = broker.with_client(&plan.zookeeper_client()).connections()?;
+    Ok(zookeeper::servers(&options.servers).collect())
 }
 
 /// Returns true if one of a plan's ZooKeeper servers accepts connections.

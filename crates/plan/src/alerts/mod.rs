@@ -121,6 +121,7 @@ mod tests {
             has_dynamic_quorum: false,
             node_principals: Vec::new(),
             removed_brokers: Vec::new(),
+            zookeeper: None,
             accepted: Vec::new(),
             nodes: vec![node(1, "a"), node(3000, "a"), node(3001, "b")],
         };

@@ -15,7 +15,6 @@ use kraft_bridge_config::legacy::is_reserved_id;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::properties::list_elements;
 
 use super::addresses;
 use super::context::Context;
@@ -23,7 +22,7 @@ use super::definitions::{self, Key, LAST_SOURCE};
 use super::file::File;
 use super::keys::entry;
 use crate::sequencer::step::included;
-use crate::{Form, Manifest, Node, Stage, Upgrade};
+use crate::{Form, Manifest, Node, Stage, Upgrade, zookeeper};
 
 /// Beginnings of the keys that may differ between controllers.
 #[rustfmt::skip]
@@ -347,10 +346,8 @@ fn zookeeper_port(
         .find_map(|file| file.original)?
         .properties
         .get(ZOOKEEPER_CONNECT)?;
-    let mut servers =
-        list_elements(connect.split('/').next()?).filter_map(|server| server.parse::<Endpoint>().ok());
     let is_local = |host: &str| local_hosts.contains(host) || host == "localhost";
-    let is_used = servers.any(|server| {
+    let is_used = zookeeper::servers(connect).any(|server| {
         server.port == endpoint.port
             && (server.host == endpoint.host || is_local(&server.host) && is_local(&endpoint.host))
     });

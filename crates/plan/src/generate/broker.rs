@@ -6,7 +6,7 @@ use std::path::{self, Path, PathBuf};
 
 use kraft_bridge_config::keys::{
     ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, BROKER_ID, NODE_ID, PRINCIPAL_BUILDER_CLASS,
-    SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL, ZOOKEEPER_CONNECT,
 };
 use kraft_bridge_config::legacy::{advertised_endpoints, listener_protocols, with_old_addresses};
 use kraft_bridge_config::providers::references;
@@ -21,8 +21,9 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use super::{GenerateError, translate};
 use crate::check::definitions::Key;
 use crate::check::{Mode, is_critical, warning_if};
+use crate::confirmed::may_be_reference;
 use crate::document::Document;
-use crate::{ConfirmedResources, Host, RunningConfig};
+use crate::{ConfirmedResources, Host, RunningConfig, zookeeper};
 
 /// The configuration file of a broker.
 #[derive(Clone, Debug)]
@@ -153,6 +154,14 @@ impl BrokerFile {
         Ok(bound
             .map(|(name, bound)| (advertised.get(&name).unwrap_or(&bound).clone(), bound))
             .collect())
+    }
+
+    /// Returns the advertised host of the inter-broker listener, if the file has one.
+    pub fn advertised_host(&self) -> Option<String> {
+        let endpoint = endpoints(&self.resolved)
+            .ok()?
+            .remove(&inter_broker_name(&self.resolved))?;
+        Some(endpoint.host).filter(|host| !matches!(host.as_str(), "" | "0.0.0.0" | "::"))
     }
 
     /// Returns the same given file with other settings.
@@ -363,10 +372,29 @@ impl Broker {
         self.protocols.get(listener).copied().unwrap_or("PLAINTEXT")
     }
 
+    /// Returns the `zookeeper.connect` that the broker runs with.
+    pub(super) fn zookeeper_connect(&self) -> &str {
+        self.resolved.get(ZOOKEEPER_CONNECT).unwrap_or_default()
+    }
+
     /// Returns the SASL mechanism between brokers.
     pub(super) fn mechanism(&self) -> &str {
         mechanism(&self.resolved)
     }
+}
+
+/// Returns the `zookeeper.connect` for a host without a broker. It prefers an address that the operator has put into a
+/// broker's file to one that is derived from `localhost`.
+pub(super) fn zookeeper_for_other_hosts(brokers: &[Broker]) -> String {
+    let values = brokers.iter().map(|broker| {
+        let given = broker.file.given.values().get(ZOOKEEPER_CONNECT);
+        let given = given.filter(|connect| !may_be_reference(connect));
+        (
+            broker.endpoint.host.as_str(),
+            given.unwrap_or(broker.zookeeper_connect()),
+        )
+    });
+    zookeeper::for_other_hosts(&Vec::from_iter(values))
 }
 
 /// Returns true if a plan that adopts a migration can connect with a setting.

@@ -4,20 +4,21 @@ use itertools::Itertools;
 use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME,
     KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, NODE_ID,
-    PROCESS_ROLES, SASL_MECHANISM_INTER_BROKER_PROTOCOL, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    PROCESS_ROLES, SASL_MECHANISM_INTER_BROKER_PROTOCOL, ZOOKEEPER_CONNECT,
+    ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 
-use super::broker::Broker;
+use super::broker::{Broker, zookeeper_for_other_hosts};
 use super::{Context, apache, clients};
 use crate::check::addresses::{binds_all_interfaces, bound_address};
 use crate::check::classes::missing_plugin_entries;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
-use crate::{Node, Program, Stage};
+use crate::{Node, Program, Stage, zookeeper};
 
 /// The keys for reading and writing ZooKeeper. One that ends in a dot is a prefix.
 const ZOOKEEPER_KEYS: [&str; 3] = ["authorizer.zookeeper.url", "password.encoder.", "zookeeper."];
@@ -63,7 +64,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
         document.heading(
             "Only until the migration is finalized: the connections to ZooKeeper and to the brokers",
         );
-        connect_to_zookeeper(&mut document, broker);
+        connect_to_zookeeper(&mut document, context, broker, node);
         if runs_kafka {
             // Kafka has one password encoder, and rejects a control plane listener in KRaft mode.
             connect_to_brokers(&mut document, broker, &broker.listener, &file);
@@ -151,12 +152,19 @@ fn add_plugin_settings(document: &mut Document, file: &Properties) {
     }
 }
 
-fn connect_to_zookeeper(document: &mut Document, broker: &Broker) {
+fn connect_to_zookeeper(document: &mut Document, context: &Context<'_>, broker: &Broker, node: &Node) {
     document.set(ZOOKEEPER_METADATA_MIGRATION_ENABLE, "true");
     for (key, value) in broker.written.with_prefix("") {
         if is_listed(&ZOOKEEPER_KEYS, key) && key != ZOOKEEPER_METADATA_MIGRATION_ENABLE {
             document.set(key, value);
         }
+    }
+    for (key, value) in zookeeper::added_tls(broker.file.given.values(), &broker.written) {
+        document.set(key, value);
+    }
+    let is_elsewhere = *node.host != broker.endpoint.host && !is_loopback(&node.host);
+    if is_elsewhere && zookeeper::has_loopback(broker.zookeeper_connect()) {
+        document.set(ZOOKEEPER_CONNECT, &zookeeper_for_other_hosts(context.brokers));
     }
 }
 

@@ -196,6 +196,14 @@ impl<'a> Generator<'a> {
         self.brokers.iter().map(|broker| (broker.id, &broker.endpoint))
     }
 
+    /// Returns the `zookeeper.connect` that the first broker runs with, and the one for a host without a broker.
+    pub fn zookeeper_addresses(&self) -> (&str, String) {
+        (
+            self.brokers[0].zookeeper_connect(),
+            broker::zookeeper_for_other_hosts(&self.brokers),
+        )
+    }
+
     /// Returns the encoder with each broker's secret; `None` if none is known.
     pub fn password_encoder(&self) -> Option<PasswordEncoder> {
         let files = self
@@ -435,6 +443,7 @@ impl<'a> Generator<'a> {
             accepted: options.accepted.clone(),
             nodes: self.nodes(options)?,
             removed_brokers: Vec::new(),
+            zookeeper: None,
         })
     }
 }

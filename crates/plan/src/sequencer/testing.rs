@@ -82,6 +82,7 @@ pub fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Manifest {
         node_principals: Vec::new(),
         accepted: Vec::new(),
         removed_brokers: Vec::new(),
+        zookeeper: None,
         nodes: ids.into_iter().map(node).collect(),
     }
 }

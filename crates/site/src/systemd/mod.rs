@@ -137,6 +137,12 @@ impl Fleet {
         self.brokers.iter().map(|(id, host)| (*id, &host.process))
     }
 
+    /// Returns the name by which the first broker's host is reached, without a user.
+    pub fn first_host(&self) -> Option<String> {
+        let name = &self.brokers.values().next()?.remote.name;
+        name.rsplit('@').next().map(str::to_owned)
+    }
+
     /// Returns the processes of the brokers, followed by those of the adopted controllers.
     pub fn processes(&self) -> impl Iterator<Item = (NodeId, &Broker)> {
         self.surveyed().map(|(id, host)| (*id, &host.process))

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{
     PRODUCER_ID_EXPIRATION_MS, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, SUPER_USERS, TRANSACTIONAL_ID_EXPIRATION_MS,
+    ZOOKEEPER_CONNECT,
 };
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::version::ReleaseLine;
@@ -34,6 +35,7 @@ use super::file::{File, Mode, warning_if};
 use super::security::of_authorizer;
 use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
 use crate::running::is_opaque;
+use crate::zookeeper;
 
 /// The settings that limit how long messages and offsets are kept.
 const RETENTION: [&str; 3] = [
@@ -49,7 +51,7 @@ const SECURITY: [&str; 9] = [
 /// Keys that a controller needs while it connects to ZooKeeper.
 const ZOOKEEPER_CONNECTION: [&str; 4] = [
     "password.encoder.",
-    "zookeeper.connect",
+    ZOOKEEPER_CONNECT,
     "zookeeper.set.acl",
     "zookeeper.ssl.",
 ];
@@ -193,7 +195,9 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         names.extend(TIERED_LIMITS);
     }
     if file.uses_zookeeper() {
-        names.extend(definitions::names(LAST_SOURCE).filter(|name| is_listed(&ZOOKEEPER_CONNECTION, name)));
+        let is_compared =
+            |name: &&str| is_listed(&ZOOKEEPER_CONNECTION, name) && !may_differ(file, context, name);
+        names.extend(definitions::names(LAST_SOURCE).filter(is_compared));
     }
     // `plan` reports that kraft-bridge controllers suspend the policies.
     if !(file.uses_zookeeper() && file.is_kraft_bridge) {
@@ -216,6 +220,19 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         Some(finding)
     };
     names.into_iter().filter_map(compare).collect()
+}
+
+/// Returns true if a controller can reach the brokers' ZooKeeper with its own value for `name`. It may need other
+/// addresses, and the brokers may have their TLS settings as system properties. `apply` tries them before any stop.
+fn may_differ(file: &File<'_>, context: &Context<'_>, name: &str) -> bool {
+    let mut originals = context.originals.iter().map(|old| &old.properties);
+    if name == ZOOKEEPER_CONNECT {
+        let own = file.properties.non_empty(name).map(zookeeper::chroot);
+        return originals.any(|old| old.non_empty(name).map(zookeeper::chroot) == own);
+    }
+    name.starts_with("zookeeper.ssl.")
+        && file.properties.is_true(zookeeper::TLS_ENABLE)
+        && !originals.any(|old| old.is_true(zookeeper::TLS_ENABLE))
 }
 
 /// Compares the old and the new value of a setting, each `None` if nothing sets it.

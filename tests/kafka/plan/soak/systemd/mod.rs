@@ -7,6 +7,7 @@ mod cluster;
 mod early_errors;
 mod files;
 mod hooks;
+mod localhost;
 mod offline;
 mod online;
 mod playbook;
