@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::fmt;
 
 use kraft_bridge_admin::BrokerClient;
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, protocol_name};
 use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
 };
@@ -384,7 +384,7 @@ fn other_cluster(plan: &Plan, broker: NodeId, cluster_id: &str) -> Option<Findin
 fn listener_protocol(cluster: &LegacyCluster, broker: NodeId, endpoint: &Endpoint) -> Option<&'static str> {
     let mut listeners = cluster.brokers.get(&broker)?.endpoints.values();
     let listener = listeners.find(|listener| listener.address() == *endpoint)?;
-    Some(listener.security_protocol.name())
+    Some(protocol_name(listener.security_protocol))
 }
 
 impl PlanReport {
