@@ -54,7 +54,7 @@ pub(super) fn find_hanging<'a>(
 }
 
 impl DataChecker {
-    /// Like [`find_hanging`] before the first restart, for the partitions that the brokers report.
+    /// Reports the hanging transactions before the first restart, in the partitions that the brokers report.
     ///
     /// # Errors
     ///
