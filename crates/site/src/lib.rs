@@ -97,6 +97,11 @@ pub trait Site {
         Ok(BTreeSet::new())
     }
 
+    /// Returns the JVM options that the operator has removed from a node's service, according to `plan --refresh`.
+    fn removed_options(&self, _node: NodeId) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns true if the hand-over has copied a broker's data to another volume.
     fn has_copied_data(&self, _broker: NodeId) -> bool {
         false

@@ -148,7 +148,10 @@ fn judge_changes(
 
 fn read_start<'a>(context: &Context<'a>, launch: Launch) -> anyhow::Result<Start<'a>> {
     let (plan, expected) = (context.plan, context.expected);
-    let before = read::saved(plan, launch)?;
+    let mut before = read::saved(plan, launch)?;
+    if let Some(jvm) = before.process.as_mut().and_then(|process| process.jvm.as_mut()) {
+        jvm.forget(&context.site.removed_options(launch.node));
+    }
     let file = read::plan_file(plan, launch)?;
     let is_edited =
         read::modified(file.path()) >= read::modified(context.store().settings(launch.node).path());

@@ -1,9 +1,9 @@
 //! A broker as it was found, and what a node is to run.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::path::{Component, Path, PathBuf};
 use std::str::FromStr;
+use std::{fmt, mem};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::account::Account;
 use super::archive::Archive;
+use super::environment;
 use crate::kafka::variables::Variables;
 
 /// The directory of the units and drop-ins that take precedence over those of packages.
@@ -79,6 +80,9 @@ pub struct Unit {
     pub(super) commands: Vec<String>,
     /// The variables that it sets itself.
     pub(super) variables: Variables,
+    /// Those variables at the last survey, if the operator has edited them since the process was first found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) edited_variables: Option<Variables>,
     /// The directives for the properties of the process that a script has changed, such as the user.
     pub(super) directives: Vec<(String, String)>,
 }
@@ -155,6 +159,34 @@ pub enum Software {
     Release(Archive),
     /// `kraft-bridge serve`, with the JAAS file for ZooKeeper.
     Bridge(Option<Content>),
+}
+
+impl Broker {
+    /// Returns this newer survey of a broker. If the `earlier` one found the same process, the result keeps the
+    /// variables that its unit had then: only they show which options the operator has since removed.
+    pub fn after(mut self, earlier: Broker) -> Broker {
+        let is_same = self.variables == earlier.variables && self.options == earlier.options;
+        if is_same && self.unit.variables != earlier.unit.variables {
+            self.unit.edited_variables = Some(mem::replace(&mut self.unit.variables, earlier.unit.variables));
+        }
+        self
+    }
+
+    /// Returns the broker with the edits of its unit that the last survey has found. Only its own host can read them.
+    pub fn with_edits(&self) -> Broker {
+        let mut broker = self.clone();
+        match broker.unit.edited_variables.take() {
+            Some(variables) => environment::updated(&broker, variables),
+            None => broker,
+        }
+    }
+
+    /// Returns the `-X` options of its process that those edits have removed, for example because a newer Java rejects them.
+    pub fn removed_options(&self) -> Vec<String> {
+        let kept = self.with_edits().options;
+        let is_removed = |option: &&String| option.starts_with("-X") && !kept.contains(option);
+        self.options.iter().filter(is_removed).cloned().collect()
+    }
 }
 
 impl Definition {

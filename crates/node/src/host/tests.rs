@@ -158,6 +158,23 @@ fn later_edit_of_the_unit_replaces_the_recorded_options() {
 }
 
 #[test]
+fn option_that_the_unit_has_lost_stays_removed_after_another_survey() {
+    let first = broker(&[("KAFKA_OPTS", AGENT)], &[], "").broker;
+    let unit = variables(&[("KAFKA_OPTS", JAAS)]);
+    let mut second = first.clone();
+    second.unit.variables = unit.clone();
+
+    let recorded = second.after(first);
+
+    for current in [
+        environment::updated(&recorded, unit.clone()),
+        recorded.with_edits(),
+    ] {
+        assert_eq!(environment::of_broker(&current), unit);
+    }
+}
+
+#[test]
 fn later_edit_of_the_unit_keeps_the_options_of_a_wrapper() {
     let mut old = broker(
         &[],

@@ -25,6 +25,7 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
     let has_drop_in = drop_in(name, DROP_IN).exists();
     let directives = lacking_directives(shown, broker, umask, has_drop_in);
     let mut unit = Unit {
+        edited_variables: None,
         name: name.to_owned(),
         has_drop_in,
         variables: shown.variables(),

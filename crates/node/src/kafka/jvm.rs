@@ -112,6 +112,11 @@ impl Jvm {
         findings
     }
 
+    /// Drops the options that the next process is not expected to have.
+    pub fn forget(&mut self, options: &[String]) {
+        self.options.retain(|option| !options.contains(option));
+    }
+
     fn last(&self, prefixes: &[&str]) -> Option<&str> {
         let mut options = self.options.iter().rev();
         options.find_map(|option| prefixes.iter().find_map(|prefix| option.strip_prefix(prefix)))

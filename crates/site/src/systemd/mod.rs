@@ -186,6 +186,7 @@ impl Fleet {
         let process = match previous {
             // A rollback needs the process from before the drop-in.
             Some(host) if host.remote == *remote && found.broker.unit.has_drop_in => host.process,
+            Some(host) if host.remote == *remote => found.broker.clone().after(host.process),
             _ => found.broker.clone(),
         };
         let files = found.files.keys().cloned().collect();

@@ -180,6 +180,13 @@ impl Site for Systemd<'_> {
         }))
     }
 
+    fn removed_options(&self, node: NodeId) -> Vec<String> {
+        let hosts = self.fleet.surveyed().filter(|(id, _)| **id == node);
+        hosts
+            .flat_map(|(_, host)| host.process.removed_options())
+            .collect()
+    }
+
     /// A lost host, which can be the reason for a rollback, is only reported.
     fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
         let plan = self.hosts.plan;

@@ -42,7 +42,11 @@ impl Fleet {
         let id = self.template_id(plan, node);
         let broker = self.broker(plan, id)?;
         let mut template = Template {
-            process: broker.process.clone(),
+            process: if id == node.id {
+                broker.process.clone()
+            } else {
+                broker.process.with_edits()
+            },
             finding: None,
         };
         let is_restricted = self
@@ -57,11 +61,11 @@ impl Fleet {
             file.with_prefix("")
                 .map(|(key, value)| (key.to_owned(), value.to_owned())),
         );
-        let restricted = broker.process.restricted(&settings);
+        let restricted = template.process.restricted(&settings);
         let mut required = restricted.required;
         let mut omitted = Vec::new();
         if program != Program::KraftBridge {
-            let plugins = broker
+            let plugins = template
                 .process
                 .plugins
                 .iter()

@@ -6,6 +6,7 @@ mod changes;
 mod cluster;
 mod early_errors;
 mod files;
+mod first_checks;
 mod hooks;
 mod localhost;
 mod offline;
