@@ -30,6 +30,7 @@ mod replacements;
 mod revert;
 mod summary;
 mod tasks;
+mod validation;
 pub(crate) mod verification;
 mod watch;
 
@@ -63,6 +64,7 @@ use self::record::Recorder;
 pub(crate) use self::remedy::pace_arguments;
 use self::revert::{Revert, RevertChanges};
 use self::summary::Summary;
+use self::validation::Validations;
 use self::watch::Watcher;
 
 /// The build of this program. A node rejects the requests of another one.
@@ -101,6 +103,7 @@ struct Driver<'a> {
     is_dry_run: bool,
     guards: Memory,
     capture: CaptureParts,
+    validations: Validations,
     /// The last check or action, if it failed.
     failed: Option<FailedAttempt>,
     watcher: Watcher,
@@ -232,6 +235,7 @@ impl<'a> Driver<'a> {
             options,
             guards: Memory::default(),
             capture: CaptureParts::default(),
+            validations: Validations::default(),
             failed: None,
             watcher: Watcher::default(),
             journal,

@@ -19,14 +19,7 @@ const CHECK: &str = "programs";
 impl Driver<'_> {
     /// Installs all programs of the nodes, because a task needs a controller's user and directories.
     pub(super) fn install_nodes(&self, nodes: &[&Node]) -> anyhow::Result<()> {
-        let launches = nodes.iter().flat_map(|node| {
-            let programs = self.plan.manifest.programs(node).into_iter();
-            programs.map(|(program, stage)| Launch {
-                node: node.id,
-                program,
-                stage,
-            })
-        });
+        let launches = nodes.iter().flat_map(|node| self.plan.manifest.launches(node));
         self.install(&Vec::from_iter(launches))
     }
 
@@ -38,7 +31,7 @@ impl Driver<'_> {
     }
 
     /// Fails if a required program cannot start. Reports the other failures, start commands that shorten retention,
-    /// and what the executor cannot check.
+    /// files that Kafka rejects, and what the executor cannot check.
     pub(super) fn check_programs(&mut self, programs: &Programs) -> anyhow::Result<()> {
         let position = self.position()?;
         // With `--yes`, this run's check just before the outage still applies, and another would prolong it.
@@ -49,7 +42,11 @@ impl Driver<'_> {
         accept(&mut findings, &self.plan.manifest.accepted);
         // Plans have saved the site's findings under this name.
         self.console.findings.replace("containers", findings);
-        let Programs { required, fallback } = programs;
+        let Programs {
+            required,
+            fallback,
+            files,
+        } = programs;
         self.console.findings.replace(CHECK, Vec::<Finding>::new());
         let mut findings = Vec::new();
         // One call suffices unless it fails, and each one adds to an outage.
@@ -80,6 +77,7 @@ impl Driver<'_> {
             ));
         }
         findings.extend(not_checked(&launches, &outputs));
+        findings.extend(self.validate_files(files)?);
         accept(&mut findings, &self.plan.manifest.accepted);
         self.console.findings.replace(CHECK, findings);
         Ok(())

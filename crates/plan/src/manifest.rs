@@ -6,11 +6,13 @@ use std::path::PathBuf;
 use derive_more::Display;
 use kraft_bridge_diagnostics::{Acceptance, Code};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 
+use crate::sequencer::Launch;
 use crate::sequencer::step::included;
 use crate::zookeeper::ZookeeperAddress;
 use crate::{ControllerKind, Host};
@@ -259,6 +261,33 @@ impl Manifest {
             .into_iter()
             .map(|stage| (program(stage), stage))
             .collect()
+    }
+
+    /// Returns the node's launch for each of those stages.
+    pub fn launches(&self, node: &Node) -> Vec<Launch> {
+        let programs = self.programs(node).into_iter();
+        let launch = |(program, stage)| Launch {
+            node: node.id,
+            program,
+            stage,
+        };
+        programs.map(launch).collect()
+    }
+
+    /// Returns the generated files that Apache Kafka reads before the final ones or in a rollback, by its release.
+    pub fn intermediate_files(&self) -> BTreeMap<ReleaseLine, Vec<(&Node, Stage)>> {
+        let mut files = BTreeMap::<_, Vec<_>>::new();
+        for node in &self.nodes {
+            for (program, stage) in self.programs(node) {
+                if program != Program::KraftBridge && !matches!(stage, Stage::Original | Stage::Final) {
+                    files
+                        .entry(program.newest_release(self))
+                        .or_default()
+                        .push((node, stage));
+                }
+            }
+        }
+        files
     }
 
     /// Returns true if the migration ends with the hand-over: a restart of the containers on ordinary definitions.

@@ -21,6 +21,7 @@ use std::path::PathBuf;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
+use kraft_bridge_node::kafka::validation::Validation;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
@@ -55,6 +56,12 @@ pub trait Site {
     /// Installs the software and the directories that the services lack. Affects no running node.
     fn install(&self, _: &[Service<'_>]) -> anyhow::Result<()> {
         Ok(())
+    }
+
+    /// Has Kafka validate the files of each group, whose services have the same node and the same installed program.
+    /// Returns `None` if this site does not know where the programs are.
+    fn validate(&self, _groups: &[&[Service<'_>]]) -> Option<PerNode<Vec<Validation>>> {
+        None
     }
 
     /// Returns the known states of the nodes. They may be some seconds old, but [`Scope::Partitions`] misses no replacement.
@@ -121,6 +128,10 @@ pub struct Capabilities {
     pub keeps_files: bool,
     /// True if all nodes run on one machine.
     pub has_one_clock: bool,
+    /// True if a new program exists only after [`Site::install`].
+    pub installs_programs: bool,
+    /// True if a check or a task for a dedicated controller creates its volume or its pod.
+    pub creates_controllers: bool,
 }
 
 impl Capabilities {
@@ -131,6 +142,8 @@ impl Capabilities {
         reports_exits: false,
         keeps_files: true,
         has_one_clock: false,
+        installs_programs: false,
+        creates_controllers: false,
     };
 }
 

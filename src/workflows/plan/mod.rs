@@ -4,6 +4,7 @@ mod adopt;
 mod changes;
 mod containers;
 mod controllers;
+mod details;
 mod hosts;
 mod refresh;
 mod summary;
@@ -45,7 +46,7 @@ pub(crate) use self::hosts::HostOptions;
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
 pub(crate) use self::write::save_accepted;
-use super::plan_check::check_plan_with;
+use super::plan_check::{FirstChecks, check_plan_with};
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]
@@ -112,6 +113,7 @@ pub(crate) fn create_plan(
     mut request: PlanRequest,
     location: Option<Location>,
     directory: &Path,
+    first_checks: FirstChecks,
 ) -> anyhow::Result<Summary> {
     request.options.accepted.retain(Acceptance::is_lasting);
     write::check_unused(directory)?;
@@ -123,6 +125,7 @@ pub(crate) fn create_plan(
     };
     let (generated, adopted_in) = (new.generated, new.adopted_in);
     plan.manifest.accepted = request.accepted;
+    let is_live = request.from.is_none();
     let source = request.from.map(|from| Source::new(from, &plan.view));
     let mut report = check_plan_with(&plan, source, &[]).with_context(|| {
         format!(
@@ -130,10 +133,17 @@ pub(crate) fn create_plan(
             plan.path.display()
         )
     })?;
-    let (changes, accepted) = (changes::distinct(&generated), &plan.manifest.accepted);
+    let (changes, accepted) = (
+        changes::distinct(&generated.manifest, &generated.configs),
+        &plan.manifest.accepted,
+    );
     let status_pages = summary::status_pages(&generated);
     report.prepend("the brokers' files", generated.findings, None, accepted);
     report.add_clients(&plan, Clients::load(&plan)?.assess(&plan), accepted);
+    if adopted_in.is_none() {
+        report.add_first_checks(&plan, first_checks, is_live, accepted);
+    }
+    details::write(&plan, &changes, &report)?;
     // The report has the error if a client's file is invalid.
     let migration = adopted_in.and_then(|_| {
         let mut seen = Observer::new(&plan).ok()?.observe(Scope::Nodes);

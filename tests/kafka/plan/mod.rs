@@ -7,6 +7,7 @@ mod closed_terminal;
 pub(crate) mod migration;
 mod own_output;
 mod soak;
+mod validation;
 
 use kraft_bridge_harness::HookedOptions;
 use kraft_bridge_harness::versions::KAFKA_3_9;

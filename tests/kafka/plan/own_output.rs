@@ -7,17 +7,17 @@ mod random;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use itertools::Itertools;
 use kraft_bridge_config::{Properties, View};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Product, libs};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_node::kafka::validation::Validation;
 use kraft_bridge_plan::{Form, Stage};
 use kraft_bridge_protocol::properties::escape;
 
 use self::random::RandomPlan;
+use super::validation::validate;
 
 #[test]
 fn kafka_accepts_generated_files() {
@@ -101,29 +101,19 @@ fn as_properties(path: &Path, form: Form) -> String {
         .join("\n")
 }
 
-/// Validates all files in `directory` in one JVM.
+/// Validates all files in `directory` in one JVM, with the program that `apply` runs on the nodes.
 fn rejections(version: &str, directory: &Path) -> Vec<String> {
-    let output = Command::new("java")
-        .args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"])
-        .arg(libs(Product::Kafka, version).unwrap().join("*"))
-        .arg("tests/kafka/plan/Validate.java")
-        .arg(directory)
-        .output()
-        .unwrap();
-    let stdout = String::from_utf8(output.stdout).unwrap();
-    let mut results = stdout
-        .lines()
-        .filter(|line| line.starts_with("seed-"))
+    let paths = fs::read_dir(directory)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
         .collect_vec();
-    assert_eq!(
-        results.len(),
-        fs::read_dir(directory).unwrap().count(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    results.retain(|line| !line.ends_with("\tok"));
-    results
+    let files = paths.iter().map(|path| fs::read(path).unwrap()).collect_vec();
+    let results = validate(version, &files.iter().map(Vec::as_slice).collect_vec());
+    let failed = paths
         .iter()
-        .map(|line| format!("Kafka {version}: {line}"))
+        .zip(results)
+        .filter(|(_, result)| *result != Validation::Accepted);
+    failed
+        .map(|(path, result)| format!("Kafka {version}: {}: {result:?}", path.display()))
         .collect()
 }

@@ -46,6 +46,8 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact_detail: "the node does not start if the class is missing or incompatible",
         fix: "install it in the new release's libs directory on every node; `kraft-bridge rehearse` checks \
             that the installation on its own host can load it",
+        fix_detail: "to do without the class, remove it from its key in the plan's files other than \
+            original.properties, and run `kraft-bridge plan --refresh PLAN --accept setting-changed@KEY`",
         file_check: FileCheck::Keys,
         is_inconclusive: true;
     SettingChanged = "setting-changed", Blocker(ByCode),
@@ -208,6 +210,21 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "if the program is missing or broken, its node stays down",
         fix: "check it by hand, or add the verb `check` to the executor, as docs/guides/executors.md describes",
         is_inconclusive: true;
+    ConfigRejected = "config-rejected", Blocker(ByCode),
+        summary: "the Kafka release that will read a file of the plan rejects it",
+        impact: "the node would not start with this file",
+        fix: "correct the setting in this file, and run the command again",
+        note: "the node's own release, Java and user validate the file on its host or in its image. Accept this \
+            blocker only if the error depends on something that only the node's service has";
+    ConfigNotValidated = "config-not-validated", Warning,
+        summary: "Kafka could not validate a file of the plan",
+        impact: "a mistake in the file would show only when the node starts with it",
+        fix: "correct the cause that the finding names, or review the file",
+        is_inconclusive: true;
+    ApplyWouldStop = "apply-would-stop", Blocker(Never("`apply` would stop at the same step")),
+        summary: "a check that `apply` runs before its first change has failed",
+        impact: "`apply` would stop before it changes anything",
+        fix: "correct the cause that the finding names, and run `kraft-bridge plan --refresh PLAN`";
     FallbackCannotStart = "fallback-cannot-start", Warning,
         summary: "a program that only a rollback, a revert or an undo needs cannot start",
         impact: "this run does not need the program, but cannot be reversed without it",

@@ -11,14 +11,13 @@ use super::model::{Broker, Controller, Definition};
 use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION};
 use crate::kafka::references::relocate;
 use crate::kafka::variables::{
-    HEAP, JMX, JMX_PORT, LOG_DIR, LOGGING, OPTIONS, RMI_HOST, TUNING, Variables, controller_heap,
-    from_options, is_exportable, is_modern, joined_options,
+    HEAP, JMX, JMX_PORT, LOG_DIR, LOGGING, OPTIONS, READ_BY_JAVA, RMI_HOST, TUNING, Variables,
+    controller_heap, from_options, is_exportable, is_modern, joined_options,
 };
 
 pub(super) const JAAS: &str = "-Djava.security.auth.login.config=";
 const EXTRA: &str = "EXTRA_ARGS";
 const GC_LOG: &str = "KAFKA_GC_LOG_OPTS";
-const READ_BY_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 const READ_BY_SCRIPT: [&str; 7] = [HEAP, TUNING, GC_LOG, JMX, LOGGING, OPTIONS, EXTRA];
 const MANAGEMENT: &str = "-Dcom.sun.management.";
 const RMI_PORT: &str = "-Dcom.sun.management.jmxremote.rmi.port=";

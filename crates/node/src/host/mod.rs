@@ -26,6 +26,7 @@ mod systemctl;
 #[cfg(test)]
 mod tests;
 mod unit;
+mod validate;
 
 use std::collections::BTreeSet;
 use std::io::BufRead;
@@ -45,6 +46,8 @@ pub use self::model::{Broker, Content, Controller, Definition, KnownController, 
 pub use self::restrict::Restricted;
 pub use self::service::{Finish, Start, Stop};
 pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
+pub use self::validate::Validate;
+use crate::kafka::validation::Validation;
 
 /// A task with its input.
 pub trait HostTask: Into<HostRequest> {
@@ -79,6 +82,7 @@ tasks! {
     ReadConfig() -> Option<Content>;
     Check() -> Vec<Readiness>;
     Install(input) -> ();
+    Validate() -> Vec<Validation>;
     Stop() -> ();
     Start() -> ();
     Finish() -> BTreeSet<PathBuf>;

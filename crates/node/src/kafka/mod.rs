@@ -5,6 +5,7 @@ pub mod classes;
 pub mod jvm;
 pub mod process;
 pub mod references;
+pub mod validation;
 pub mod variables;
 
 use std::collections::BTreeMap;

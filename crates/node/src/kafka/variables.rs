@@ -23,6 +23,8 @@ pub const TUNING: &str = "KAFKA_JVM_PERFORMANCE_OPTS";
 pub const RMI_HOST: &str = "-Djava.rmi.server.hostname=";
 /// The option that the scripts derive from the variable `JMX_PORT`.
 pub const JMX_PORT: &str = "-Dcom.sun.management.jmxremote.port=";
+/// The variables from which the JVM itself reads options, such as agents.
+pub const READ_BY_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 const CONTROLLER_HEAP_MAX_GIB: u64 = 2;
 
 /// The variable of the options with each prefix. The first row that matches applies.

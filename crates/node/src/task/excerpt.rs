@@ -30,7 +30,7 @@ pub(super) fn is_fatal(line: &str) -> bool {
 }
 
 /// Returns the lines other than stack frames, Kafka's list of its settings, and the titles in a hook's log.
-pub(super) fn lines(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     let is_noise = |line: &str| {
         ["\t", "--- "].iter().any(|it| line.starts_with(it)) || line.trim_start().starts_with("at ")
     };
@@ -93,7 +93,7 @@ pub(super) fn quote(logs: &[(String, String)], secrets: &[String]) -> Option<Str
 }
 
 /// Returns the texts that would disclose the value of a setting, unless it is public.
-pub(super) fn secrets(key: &str, value: &str) -> Vec<String> {
+pub(crate) fn secrets(key: &str, value: &str) -> Vec<String> {
     if is_shown(key, value) {
         return Vec::new();
     }
@@ -116,7 +116,8 @@ pub(super) fn secrets(key: &str, value: &str) -> Vec<String> {
         .collect()
 }
 
-fn redact(line: &str, secrets: &[String]) -> String {
+/// Returns a line of limited length without the `secrets`, and without any other value that looks like one.
+pub(crate) fn redact(line: &str, secrets: &[String]) -> String {
     let secrets = secrets.iter().sorted_by_key(|it| Reverse(it.len()));
     let mut line = secrets.fold(line.to_owned(), |line, secret| line.replace(secret, REDACTED));
     line = line.chars().take(LINE_LENGTH_MAX).collect();

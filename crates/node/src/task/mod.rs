@@ -9,7 +9,7 @@
 
 mod broker;
 mod directories;
-mod excerpt;
+pub(crate) mod excerpt;
 mod format;
 mod inputs;
 pub(crate) mod jvm;

@@ -1,13 +1,16 @@
-//! Checks from a new container that a workload can start. One script does that, without a JVM.
+//! Checks from a new container that a workload can start. One script does that; only the validation of files needs a JVM.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use itertools::Itertools;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_node::kafka::classes::required_classes;
+use kraft_bridge_node::kafka::validation::{self, Validation};
+use kraft_bridge_node::kafka::variables::{READ_BY_JAVA, Variables};
 use kraft_bridge_node::kafka::{Settings, apache_version, jar_version};
 use kraft_bridge_plan::{Program, quoted};
 use kraft_bridge_protocol::properties;
@@ -58,6 +61,38 @@ pub(super) fn check_workload(cluster: &Cluster<'_>, workload: &Workload) -> anyh
     }
     ensure!(problems.is_empty(), "{subject}:\n  {}", problems.join("\n  "));
     Ok(subject)
+}
+
+/// Has Kafka validate the files of `workloads`, which have the same node and the same program.
+///
+/// # Errors
+///
+/// Fails if the container cannot be created.
+pub(super) fn validate_workloads(
+    cluster: &Cluster<'_>,
+    workloads: &[Workload],
+) -> anyhow::Result<Vec<Validation>> {
+    let trial = cluster.platform().trial(cluster, &workloads[0])?;
+    let files = Vec::from_iter(workloads.iter().map(|workload| workload.config.as_slice()));
+    let call = validation_call(&workloads[0].environment, &files);
+    let (_, output) = run(&trial.exec, &workloads[0].environment_script(), &call)?;
+    Ok(validation::results(&files, &output.join("\n")))
+}
+
+/// Returns the call of `run_class` in [`SCRIPT`].
+fn validation_call(environment: &Variables, files: &[&[u8]]) -> String {
+    let class: String = validation::CLASS
+        .iter()
+        .map(|byte| format!("\\{byte:03o}"))
+        .collect();
+    let options = validation::jvm_options(environment).into_iter().map(shell_quoted);
+    format!(
+        "unset {}\nrun_class {} '{class}' {} <<'END'\n{}END",
+        READ_BY_JAVA.join(" "),
+        validation::CLASS_NAME,
+        options.format(" "),
+        validation::input(files)
+    )
 }
 
 /// Finds Kafka in `home`, or else where a start would.

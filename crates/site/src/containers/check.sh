@@ -53,5 +53,19 @@ check_class() {
     # BusyBox's `grep` ignores the rest of a line after a NUL.
     if [ -f "$entry/$3" ] || { [ -f "$entry" ] && tr '\000' '\n' <"$entry" | grep -qFe "$3"; }; then return; fi
   done
-  echo "$2 is not on the class path; add its jar to ${core%/*} in the image, or remove it from $1 in the plan"
+  echo "$2 is not on the class path; add its jar to ${core%/*} in the image. Or remove it from $1 in the plan's" \
+    "files other than original.properties, and run \`kraft-bridge plan --refresh PLAN --accept setting-changed@$1\`"
+}
+
+# Runs a class with Kafka's jars. Arguments: its name, its bytes as a format for printf, and the options of the JVM.
+run_class() {
+  name=$1 bytes=$2
+  shift 2
+  mkdir -p -- "$LOG_DIR" 2>&1 && classes=$(mktemp -d "$LOG_DIR/classes.XXXXXX") || return
+  # shellcheck disable=SC2059
+  printf "$bytes" >"$classes/$name.class"
+  class_path="$classes${CLASSPATH:+:$CLASSPATH}:${core%/*}/*"
+  for libs in "$home"/share/java/confluent-* "$home"/share/java/confluent-*/*/; do class_path="$class_path:${libs%/}/*"; done
+  "${JAVA_HOME:+$JAVA_HOME/bin/}java" "$@" -cp "$class_path" "$name" 2>&1
+  rm -r -- "$classes"
 }

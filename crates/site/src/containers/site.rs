@@ -8,12 +8,13 @@ use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_node::kafka::validation::Validation;
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::error_message;
 
-use super::check::check_workload;
+use super::check::{check_workload, validate_workloads};
 use super::{Cluster, Deliverables, Deployment, Location, Workload};
 use crate::hook::Hosts;
 use crate::process::{concurrently, require_all};
@@ -53,14 +54,13 @@ impl<'a> Containers<'a> {
             ..self.deployment.cluster(self.hosts.plan)
         }
     }
+}
 
-    fn workloads(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Workload>> {
-        let cluster = self.cluster();
-        services
-            .iter()
-            .map(|it| cluster.workload(it.node.id, it.program, it.stage))
-            .collect()
-    }
+fn workloads(cluster: &Cluster<'_>, services: &[Service<'_>]) -> anyhow::Result<Vec<Workload>> {
+    services
+        .iter()
+        .map(|service| cluster.workload(service.node.id, service.program, service.stage))
+        .collect()
 }
 
 impl Cluster<'_> {
@@ -111,6 +111,7 @@ impl Site for Containers<'_> {
             // The file of a stopped container is gone, and its path may lead to the sample file of an image.
             keeps_files: false,
             has_one_clock: self.deployment.location.platform().has_one_clock(),
+            creates_controllers: true,
             ..Capabilities::HOSTS
         }
     }
@@ -126,7 +127,7 @@ impl Site for Containers<'_> {
         match verb {
             Verb::Stop => cluster.platform().stop(&cluster, &nodes),
             Verb::Start => {
-                let mut workloads = self.workloads(services)?;
+                let mut workloads = workloads(&cluster, services)?;
                 for (workload, service) in workloads.iter_mut().zip(services) {
                     workload.hands_over = service.hands_over;
                 }
@@ -136,7 +137,8 @@ impl Site for Containers<'_> {
     }
 
     fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
-        let (cluster, workloads) = (self.cluster(), self.workloads(services)?);
+        let cluster = self.cluster();
+        let workloads = workloads(&cluster, services)?;
         let (mut checked, mut new, mut results) = (self.checked.borrow_mut(), workloads.clone(), Vec::new());
         new.retain(|workload| checked.iter().all(|(other, _)| other != workload));
         new.sort_by_key(|workload| workload.program);
@@ -148,6 +150,13 @@ impl Site for Containers<'_> {
         require_all(results)?;
         let output = |workload| Some(checked.iter().find(|it| it.0 == workload)?.1.clone());
         Ok(workloads.into_iter().map(output).collect())
+    }
+
+    fn validate(&self, groups: &[&[Service<'_>]]) -> Option<PerNode<Vec<Validation>>> {
+        let cluster = self.cluster();
+        Some(concurrently(groups, |group| {
+            validate_workloads(&cluster, &workloads(&cluster, group)?)
+        }))
     }
 
     fn nodes_in_other_networks(&self) -> anyhow::Result<BTreeSet<NodeId>> {

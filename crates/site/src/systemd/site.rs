@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Severity};
-use kraft_bridge_node::host::{Content, Finish, Install, Readiness, Role, Software, Start};
+use kraft_bridge_node::host::{Content, Finish, Install, Readiness, Role, Software, Start, Validate};
+use kraft_bridge_node::kafka::validation::Validation;
 use kraft_bridge_plan::{Node, Program};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::error_message;
@@ -16,7 +17,7 @@ use super::{Fleet, HostChanges, open};
 use crate::files::{copy_of, read};
 use crate::hook::Hosts;
 use crate::process::{concurrently, on_threads, require_all};
-use crate::{Deliverables, Exchange, PerNode, Service, Site, Verb};
+use crate::{Capabilities, Deliverables, Exchange, PerNode, Service, Site, Verb};
 
 /// The units of a plan.
 pub(crate) struct Systemd<'a> {
@@ -104,6 +105,20 @@ impl<'a> Systemd<'a> {
         Ok(copies)
     }
 
+    fn validate_one(&self, group: &[Service<'_>]) -> anyhow::Result<Vec<Validation>> {
+        let (plan, first) = (self.hosts.plan, &group[0]);
+        let definition = self
+            .fleet
+            .definition(plan, first.node, first.program, first.stage)?;
+        let files = group.iter().map(|service| read(&service.config).map(Content));
+        let task = Validate {
+            definition: definition.into(),
+            files: files.try_collect()?,
+        };
+        let (remote, _) = self.fleet.place(plan, first.node)?;
+        remote.run(task, self.hosts.supervisor.timeout)
+    }
+
     fn control_one(&self, verb: Verb, service: &Service<'_>) -> anyhow::Result<()> {
         let plan = self.hosts.plan;
         let node = service.node;
@@ -123,6 +138,13 @@ impl<'a> Systemd<'a> {
 }
 
 impl Site for Systemd<'_> {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            installs_programs: true,
+            ..Capabilities::HOSTS
+        }
+    }
+
     fn install(&self, services: &[Service<'_>]) -> anyhow::Result<()> {
         let key = |service: &Service<'_>| (service.node.id, service.program);
         let is_installed = |service: &Service<'_>| self.installed.lock().contains(&key(service));
@@ -171,6 +193,10 @@ impl Site for Systemd<'_> {
             Some(readiness.command.clone())
         });
         Ok(commands.collect())
+    }
+
+    fn validate(&self, groups: &[&[Service<'_>]]) -> Option<PerNode<Vec<Validation>>> {
+        Some(concurrently(groups, |group| self.validate_one(group)))
     }
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {

@@ -44,7 +44,7 @@ schedule! {
     AfterPause:      check Edits,                                        Cluster, NextQuestion, is_migration;
     /// A rollback or an undo is still possible, because no broker has run in the other mode.
     Beginning:       check Unstarted,                                    Cluster, NextAction,   reverses_start;
-    /// The programs of the remaining steps can start. Before the first step that changes anything.
+    /// The programs of the remaining steps can start. On hosts with systemd and in containers, Kafka accepts the generated files. Before the first step that changes anything.
     BeforeStep:      check Programs(programs: Programs),                 Cluster, NextReplan,   is_changing_step;
     /// The same, before each step that cannot be reversed.
     BeforeStep:      again Programs(programs),                           Cluster, NextStep,     is_irreversible_step;
