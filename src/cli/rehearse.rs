@@ -18,7 +18,7 @@ use crate::workflows::plan_check::check_plan;
 
 /// Boot and check the target Kafka with a plan's files.
 ///
-/// Has Kafka validate every node's final file and load its classes. Then starts the controllers and the brokers on
+/// Has Kafka validate every node's files and load its classes. Then starts the controllers and the brokers on
 /// loopback with those files, the live cluster's metadata and empty replicas. Checks that the quorum forms, that the
 /// brokers register, open their listeners and forward requests, that ACL decisions are unchanged, and that a new topic
 /// gets the old defaults. In a large cluster, one broker per distinct configuration is started.
@@ -34,7 +34,8 @@ pub(crate) struct Rehearse {
     plan: PlanArgs,
     /// Installation of the target Kafka release. Only its libs directory is used. Omit it if the plan has the
     /// archive of that release, or is for containers, which are rehearsed in a temporary container of the target image.
-    /// Repeat it with Kafka 3.9 to load the controllers' plugins on that release too.
+    /// Repeat it with each earlier release of an online migration, which then validates the intermediate files. Kafka 3.9
+    /// also loads the controllers' plugins.
     #[arg(long, value_name = "DIR")]
     kafka_home: Vec<PathBuf>,
     /// Run the plugins that `plan` has copied from the brokers' hosts on this host, as your user. Also passes on
@@ -75,25 +76,24 @@ impl Rehearse {
             }
         }
         let release = plan.manifest.release;
-        let (kafka, earlier) = match &homes[..] {
-            [] => bail!("--kafka-home is missing; pass the directory of Kafka {release}"),
-            [home] => (home, None),
-            [home, earlier] => (home, Some(Installation::find(earlier, Release::V3_9)?)),
-            _ => bail!("pass --kafka-home at most twice: for Kafka {release}, and then for Kafka 3.9"),
+        let [kafka, earlier @ ..] = &homes[..] else {
+            bail!("--kafka-home is missing; pass the directory of Kafka {release}");
         };
-        let kafka = Installation::find(kafka, release)?;
+        let kafka = Installation::find(kafka, release.line())?;
+        let oldest = plan
+            .manifest
+            .intermediate_files()
+            .into_keys()
+            .next()
+            .unwrap_or(Release::V3_9.line());
+        let earlier = earlier.iter().map(|home| Installation::find(home, oldest));
+        let earlier = earlier.collect::<anyhow::Result<Vec<_>>>()?;
         if !self.checked && !is_clear(&plan, out)? {
             return Ok(Outcome::ProblemsFound);
         }
-        let report = rehearse(
-            &plan,
-            &kafka,
-            earlier.as_ref(),
-            self.trust_plugins,
-            &mut |check| {
-                if out.is_json() { Ok(()) } else { out.print(check) }
-            },
-        )?;
+        let report = rehearse(&plan, &kafka, &earlier, self.trust_plugins, &mut |check| {
+            if out.is_json() { Ok(()) } else { out.print(check) }
+        })?;
         out.print(&report)?;
         Ok(Outcome::from_success(report.is_success()))
     }

@@ -365,12 +365,15 @@ impl Plan {
 
     /// Returns the command that rehearses the plan.
     pub fn rehearse_command(&self) -> String {
-        let homes = match self.manages_nodes() {
-            true => "",
-            false if self.has_plugins_on_bridge() => " --kafka-home DIR --kafka-home DIR_OF_3.9",
-            false => " --kafka-home DIR",
-        };
-        format!("kraft-bridge rehearse {}{homes}", quoted(&self.path))
+        let mut command = format!("kraft-bridge rehearse {}", quoted(&self.path));
+        if !self.manages_nodes() {
+            command += " --kafka-home DIR";
+            let lines = self.manifest.intermediate_files().into_keys();
+            for (major, minor) in lines.filter(|line| *line != self.manifest.release.line()) {
+                command += &format!(" --kafka-home DIR_OF_{major}.{minor}");
+            }
+        }
+        command
     }
 
     /// Returns the controllers' addresses, as `kafka://host:port,…`.

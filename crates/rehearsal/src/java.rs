@@ -7,7 +7,8 @@ use std::process::Command;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_metadata::version::{KafkaVersion, ReleaseLine};
+use kraft_bridge_node::kafka::variables::READ_BY_JAVA;
 use kraft_bridge_node::kafka::{apache_version, jar_version, java_release};
 
 use super::inspector;
@@ -22,8 +23,6 @@ const JVM_OPTIONS: [&str; 5] = [
     "-XX:+ExitOnOutOfMemoryError",
     "-XX:-UsePerfData",
 ];
-/// Variables from which the JVM reads more options, such as agents.
-const OPTION_VARIABLES: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 
 const LOG4J_1: &str = "log4j.rootLogger=INFO, out
 log4j.appender.out=org.apache.log4j.ConsoleAppender
@@ -47,6 +46,8 @@ const KRB5_CONF: &str = "[libdefaults]\ndns_lookup_kdc = false\ndns_lookup_realm
 pub struct Installation {
     /// The version in the name of Kafka's core jar, such as `4.4.0`.
     pub(super) version: String,
+    /// The release of Apache Kafka that it corresponds to.
+    pub(super) line: ReleaseLine,
     libs: PathBuf,
     java: PathBuf,
 }
@@ -55,6 +56,7 @@ pub struct Installation {
 pub(super) struct Launcher {
     /// The version of Kafka.
     pub(super) version: String,
+    pub(super) line: ReleaseLine,
     java: PathBuf,
     arguments: Vec<OsString>,
 }
@@ -64,9 +66,9 @@ impl Installation {
     ///
     /// # Errors
     ///
-    /// Fails if either is missing, or too old for `release`.
-    pub fn find(home: &Path, release: Release) -> anyhow::Result<Installation> {
-        let libs = home.join("libs");
+    /// Fails if either is missing, or too old for the `oldest` release.
+    pub fn find(home: &Path, oldest: ReleaseLine) -> anyhow::Result<Installation> {
+        let (libs, release) = (home.join("libs"), format!("{}.{}", oldest.0, oldest.1));
         let fix = format!("pass the directory of Kafka {release} as --kafka-home");
         let entries = fs::read_dir(&libs).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let entries = entries.with_context(|| format!("cannot read {}; {fix}", libs.display()))?;
@@ -77,20 +79,26 @@ impl Installation {
         let version =
             version.with_context(|| format!("{} has no kafka_2.13-VERSION.jar; {fix}", libs.display()))?;
         let line = apache_version(&version).map(KafkaVersion::line);
-        ensure!(
-            line >= Some(release.line()),
-            "{} contains Kafka {version}, but the plan is for Kafka {release}; {fix}",
-            libs.display()
-        );
+        let line = line.filter(|line| *line >= oldest).with_context(|| {
+            format!(
+                "{} contains Kafka {version}, but the plan is for Kafka {release}; {fix}",
+                libs.display()
+            )
+        })?;
         // Kafka 3 also runs on Java 8, which ignores jdk.net.hosts.file.
-        let required = if line >= Some((4, 0)) { 17 } else { 11 };
+        let required = if line >= (4, 0) { 17 } else { 11 };
         let java = find_java(required)?;
-        Ok(Installation { version, libs, java })
+        Ok(Installation {
+            version,
+            line,
+            libs,
+            java,
+        })
     }
 
     /// Returns true for Kafka 3.9.
     pub(super) fn is_bridge(&self) -> bool {
-        apache_version(&self.version).map(KafkaVersion::line) == Some(Release::V3_9.line())
+        self.line == Release::V3_9.line()
     }
 
     /// Writes the JVM's own files to `scratch`. `options` precede the options that isolate the JVM, which therefore win.
@@ -132,6 +140,7 @@ impl Installation {
         arguments.extend(["-cp".into(), class_path]);
         Ok(Launcher {
             version: self.version.clone(),
+            line: self.line,
             java: self.java.clone(),
             arguments,
         })
@@ -143,7 +152,7 @@ impl Launcher {
     pub(super) fn command(&self, class: &str, files: &[&Path]) -> Command {
         let mut command = Process::command(&self.java);
         command.args(&self.arguments).arg(class).args(files);
-        for variable in OPTION_VARIABLES {
+        for variable in READ_BY_JAVA {
             command.env_remove(variable);
         }
         command
@@ -157,7 +166,7 @@ fn find_java(required: u32) -> anyhow::Result<PathBuf> {
         format!("set JAVA_HOME to Java {required} or later"),
     );
     let mut command = Command::new(&java);
-    for variable in OPTION_VARIABLES {
+    for variable in READ_BY_JAVA {
         command.env_remove(variable);
     }
     let output = command.arg("-version").output();
@@ -192,7 +201,7 @@ mod tests {
     fn missing_or_older_kafka_is_rejected() {
         let home = tempfile::tempdir().unwrap();
         let error = || {
-            Installation::find(home.path(), Release::V4_1)
+            Installation::find(home.path(), Release::V4_1.line())
                 .err()
                 .unwrap()
                 .to_string()

@@ -40,7 +40,8 @@ use self::sandbox::{Sandbox, SandboxNode};
 use self::scratch::Scratch;
 
 /// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
-/// runtime. The controllers' plugins are also loaded on the `earlier` release. If the operator `trusts_plugins`, the
+/// runtime. The `earlier` releases validate the files that they will read, and Kafka 3.9 also loads the controllers' plugins.
+/// If the operator `trusts_plugins`, the
 /// nodes also get the system properties that only a plugin can know.
 ///
 /// # Errors
@@ -49,12 +50,13 @@ use self::scratch::Scratch;
 pub fn rehearse(
     plan: &Plan,
     kafka: &Installation,
-    earlier: Option<&Installation>,
+    earlier: &[Installation],
     trusts_plugins: bool,
     on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
 ) -> anyhow::Result<Report> {
     let mut captured = Source::for_plan(plan).read()?;
     let mut omitted = unrehearsed_steps(plan, earlier);
+    omitted.extend(unvalidated_files(plan, kafka, earlier));
     let all = nodes::load(plan, &mut captured.cluster)?;
     let started = nodes::select(&all, &mut omitted);
     started.iter().try_for_each(|node| node.require_stores())?;
@@ -106,7 +108,7 @@ pub fn rehearse(
         planned: &all,
         nodes: &nodes,
         launcher: &launcher(kafka)?,
-        earlier: earlier.map(launcher).transpose()?,
+        earlier: earlier.iter().map(launcher).collect::<Result<_, _>>()?,
         scratch: &scratch,
         processes: BTreeMap::new(),
         leader: None,
@@ -128,7 +130,7 @@ pub fn rehearse(
 }
 
 /// Returns the parts of the plan that no rehearsal covers.
-fn unrehearsed_steps(plan: &Plan, earlier: Option<&Installation>) -> BTreeSet<String> {
+fn unrehearsed_steps(plan: &Plan, earlier: &[Installation]) -> BTreeSet<String> {
     let manifest = &plan.manifest;
     let has_own_class_path =
         |node| plan.view_of(node).variable("CLASSPATH") != plan.view.variable("CLASSPATH");
@@ -138,13 +140,10 @@ fn unrehearsed_steps(plan: &Plan, earlier: Option<&Installation>) -> BTreeSet<St
             "the class paths that differ from the first broker's",
         ),
         (
-            plan.has_plugins_on_bridge() && !earlier.is_some_and(Installation::is_bridge),
+            plan.has_plugins_on_bridge() && !earlier.iter().any(Installation::is_bridge),
             "the controllers' plugins on Kafka 3.9",
         ),
-        (
-            manifest.method == Method::Online,
-            "the rolling restarts and their intermediate files; only the final files were checked",
-        ),
+        (manifest.method == Method::Online, "the rolling restarts"),
         (
             manifest.keeps_controllers,
             "kraft-bridge controllers; Apache Kafka's ran with their files",
@@ -152,6 +151,20 @@ fn unrehearsed_steps(plan: &Plan, earlier: Option<&Installation>) -> BTreeSet<St
     ];
     let steps = steps.into_iter().filter(|(applies, _)| *applies);
     steps.map(|(_, step)| step.to_owned()).collect()
+}
+
+/// Describes the intermediate files whose release is not installed here.
+fn unvalidated_files(plan: &Plan, kafka: &Installation, earlier: &[Installation]) -> Vec<String> {
+    let mut lines = Vec::from_iter(plan.manifest.intermediate_files().into_keys());
+    lines.retain(|line| earlier.iter().chain([kafka]).all(|given| given.line != *line));
+    let advice = if plan.manages_nodes() {
+        "`apply` has it validate them before the first stop"
+    } else {
+        "add another --kafka-home with that release"
+    };
+    let describe =
+        |(major, minor)| format!("the intermediate files that Kafka {major}.{minor} reads; {advice}");
+    lines.into_iter().map(describe).collect()
 }
 
 /// Writes each node's configuration file, and formats its directories.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedCluster, HookedOptions, wait_for};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, kafka_home, wait_for};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
@@ -43,6 +43,8 @@ fn generated_plans_pass_and_broken_ones_fail_in_the_right_check() {
 
     plan(&cluster, "online", &[3000], "");
     assert_changed_settings_fail(&cluster);
+    plan(&cluster, "online", &[3000], "");
+    assert_intermediate_file_is_validated(&cluster);
 
     assert_eq!(production_state(&cluster), before);
     cluster.clients.check_unchanged().unwrap();
@@ -100,6 +102,22 @@ fn assert_changed_settings_fail(cluster: &HookedCluster) {
     assert_eq!(message(topic), "a new topic gets num.partitions=1 instead of 4");
     assert_eq!(topic["file"], json!(file(cluster, 3000)));
     assert!(report["notRehearsed"].to_string().contains("key store: 2"));
+}
+
+fn assert_intermediate_file_is_validated(cluster: &HookedCluster) {
+    let path = file(cluster, 2).with_file_name("migration.properties");
+    fs::write(
+        &path,
+        fs::read_to_string(&path).unwrap() + "replica.fetch.wait.max.ms=99000\n",
+    )
+    .unwrap();
+    assert!(run(cluster, "", 0).contains("Kafka 3.9 reads; add another --kafka-home"));
+
+    let options = format!("--json --kafka-home {}", kafka_home(KAFKA_3_9).unwrap().display());
+    let report = serde_json::from_str(&run(cluster, &options, 1)).unwrap();
+
+    let [check] = failures(&report, ["files"]);
+    assert_eq!(check["file"], json!(path));
 }
 
 /// Sends a signal to the command once its controller runs, and waits until the controller is gone.

@@ -1,4 +1,4 @@
-//! Checks that the target Kafka accepts the final file of every node as it is. The started nodes run with rewritten
+//! Checks that Kafka accepts the generated files of every node as they are. The started nodes run with rewritten
 //! files, which hide mistakes in listeners, voters, directories and the disabled keys.
 
 use std::collections::BTreeMap;
@@ -10,58 +10,115 @@ use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::environment::is_environment_file;
 use kraft_bridge_config::keys::CONFIG_PROVIDERS;
+use kraft_bridge_plan::{Form, Node, Stage};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Cluster, node_list};
 use crate::copies::LOCAL_PROVIDERS;
 use crate::inspector::{Inspected, Inspection, inspect};
-use crate::nodes::{PlannedNode, Settings, encode, settings};
+use crate::java::Launcher;
+use crate::nodes::{Settings, encode, settings};
 use crate::process::excerpt;
 use crate::report::{Check, Status};
 
 pub(super) const NAME: &str = "files";
 
+/// A file of the plan.
+struct NodeFile {
+    node: NodeId,
+    stage: Stage,
+    /// Its settings, with the references that this host can resolve.
+    resolved: Settings,
+    path: PathBuf,
+}
+
 impl Cluster<'_> {
-    /// Returns one check for each distinct result.
+    /// Returns one check for each stage and distinct result.
     pub(super) async fn check_files(&self) -> anyhow::Result<Vec<Check>> {
-        let files = self.planned.iter().map(|node| self.properties_file(node));
-        let inspections: Vec<_> = files.map_ok(Inspection::Config).try_collect()?;
-        let results = inspect(self.launcher, self.scratch, NAME, &inspections).await?;
-        let mut groups = BTreeMap::<_, Vec<&PlannedNode>>::new();
-        for (node, result) in self.planned.iter().zip(results) {
-            let resolved = settings(&node.config.properties);
-            let log = excerpt(&result.problems, &resolved);
-            groups
-                .entry((outcome(&resolved, &result), log))
-                .or_default()
-                .push(node);
+        let finals = self.planned.iter().map(|node| NodeFile {
+            node: node.id(),
+            stage: Stage::Final,
+            resolved: settings(&node.config.properties),
+            path: node.file().to_owned(),
+        });
+        let mut checks = self
+            .validate(self.launcher, "final", &finals.collect_vec())
+            .await?;
+        let mut given = Vec::from_iter(&self.earlier);
+        given.push(self.launcher);
+        for (line, launches) in self.plan.manifest.intermediate_files() {
+            let Some(launcher) = given.iter().find(|launcher| launcher.line == line) else {
+                continue;
+            };
+            let files: Vec<_> = launches
+                .into_iter()
+                .map(|(node, stage)| self.load(node, stage))
+                .try_collect()?;
+            checks.extend(self.validate(launcher, &launcher.version, &files).await?);
         }
-        let checks = groups.into_iter().map(|(((status, text), log), nodes)| {
+        Ok(checks)
+    }
+
+    fn load(&self, node: &Node, stage: Stage) -> anyhow::Result<NodeFile> {
+        Ok(NodeFile {
+            node: node.id,
+            stage,
+            resolved: settings(&self.plan.load_config(node, stage)?),
+            path: self.plan.config(node, stage),
+        })
+    }
+
+    /// Validates `files` in one JVM. `name` identifies its own files.
+    async fn validate(
+        &self,
+        launcher: &Launcher,
+        name: &str,
+        files: &[NodeFile],
+    ) -> anyhow::Result<Vec<Check>> {
+        let paths = files.iter().map(|file| self.properties_file(file));
+        let inspections: Vec<_> = paths.map_ok(Inspection::Config).try_collect()?;
+        let results = inspect(launcher, self.scratch, &format!("{NAME}-{name}"), &inspections).await?;
+        let mut groups = BTreeMap::<_, Vec<&NodeFile>>::new();
+        for (file, result) in files.iter().zip(results) {
+            let log = excerpt(&result.problems, &file.resolved);
+            let key = (file.stage, outcome(&file.resolved, &result), log);
+            groups.entry(key).or_default().push(file);
+        }
+        let checks = groups.into_iter().map(|((stage, (status, text), log), files)| {
+            let subject = match stage {
+                Stage::Final => "the final file".to_owned(),
+                _ => format!(
+                    "on Kafka {}, {}",
+                    launcher.version,
+                    stage.file_name(Form::Properties)
+                ),
+            };
             let message = format!(
-                "the final file of {} {text}",
-                node_list(nodes.iter().map(|node| node.id()))
+                "{subject} of {} {text}",
+                node_list(files.iter().map(|file| file.node))
             );
             Check {
                 log,
-                ..Check::for_file(NAME, status, message, nodes[0].file())
+                ..Check::for_file(NAME, status, message, &files[0].path)
             }
         });
         Ok(checks.collect())
     }
 
     /// Returns the plan's own file, unless it is an environment file, or has names that cannot be resolved on this host.
-    fn properties_file(&self, node: &PlannedNode) -> anyhow::Result<PathBuf> {
-        let file = node.file();
-        let content = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
-        let mut values = settings(&node.config.properties);
+    fn properties_file(&self, file: &NodeFile) -> anyhow::Result<PathBuf> {
+        let path = &file.path;
+        let content = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let mut values = file.resolved.clone();
         if !self.plan.view.is_local() || !can_run_providers(&values) {
             values.remove(CONFIG_PROVIDERS);
         } else if is_environment_file(&content) {
-            values = settings(&Properties::decode(file, &content)?);
+            values = settings(&Properties::decode(path, &content)?);
         } else {
-            return Ok(file.to_owned());
+            return Ok(path.clone());
         }
-        let name = format!("final-{}.properties", node.id());
+        let name = format!("{}-{}", file.node, file.stage.file_name(Form::Properties));
         self.scratch.write(name, encode(&values))
     }
 }

@@ -56,8 +56,8 @@ pub(super) struct Cluster<'a> {
     /// The nodes that are started.
     pub(super) nodes: &'a [SandboxNode<'a>],
     pub(super) launcher: &'a Launcher,
-    /// The release that the controllers run before the target.
-    pub(super) earlier: Option<Launcher>,
+    /// The releases that the nodes run before the target.
+    pub(super) earlier: Vec<Launcher>,
     pub(super) scratch: &'a Scratch,
     pub(super) processes: BTreeMap<NodeId, Process>,
     /// The active controller; `None` until the quorum has formed.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use itertools::Itertools;
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_node::kafka::classes::{class_path, interface};
 use kraft_bridge_plan::check::named_classes;
 use kraft_bridge_protocol::text::short_list;
@@ -30,7 +31,11 @@ struct Plugin {
 impl Cluster<'_> {
     pub(super) async fn check_plugins(&self) -> anyhow::Result<Vec<Check>> {
         let mut checks = self.load_plugins(self.launcher, self.planned.iter()).await?;
-        if let Some(launcher) = &self.earlier {
+        if let Some(launcher) = self
+            .earlier
+            .iter()
+            .find(|launcher| launcher.line == Release::V3_9.line())
+        {
             let controllers = self.planned.iter().filter(|it| it.config.roles.controller);
             checks.extend(self.load_plugins(launcher, controllers).await?);
         }
