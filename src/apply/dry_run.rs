@@ -85,11 +85,7 @@ fn drive(
     };
     let problem = problem.map(|problem| keep_report(copy, problem)).transpose()?;
     Ok(DryRun {
-        next: driver
-            .remedies(&sequencer)
-            .iter()
-            .map(|it| remedy::describe(*it, plan, goal, options))
-            .collect(),
+        next: remedy::describe_all(&driver.remedies(&sequencer), plan, goal, options),
         steps: sequencer.planned(),
         findings: driver.console.findings.take_all().concat(),
         problem: problem.or(driver

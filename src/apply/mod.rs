@@ -38,8 +38,8 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
-use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_files::atomic_file::{self, FileError};
 use kraft_bridge_guard::activity::Recording;
 use kraft_bridge_guard::{Memory, Store, activity, data, restore};
 use kraft_bridge_network::clock::{Clock, pause, wall};
@@ -257,6 +257,14 @@ impl<'a> Driver<'a> {
     fn remedies(&self, sequencer: &Sequencer) -> Vec<Remedy> {
         let mut remedies = self.console.findings.remedies.clone();
         remedies.extend(sequencer.remedies());
+        // The controllers' hosts have just run that check, so they are not lost.
+        let blockers = self.console.findings.step_blockers();
+        if blockers
+            .iter()
+            .any(|blocker| blocker.code == Code::AddressUnusable)
+        {
+            remedies.retain(|remedy| !matches!(remedy, Remedy::MoveController(_)));
+        }
         Vec::from_iter(remedies.into_iter().filter_map(|it| self.site.remedy(it)))
     }
 

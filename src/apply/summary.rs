@@ -393,9 +393,7 @@ impl fmt::Display for Summary<'_> {
                 write!(f, "\n{}", indented(&problem.to_string()))?;
                 let failed = Diagnostic::error(format!("stopped at this step: {step}")).lines(
                     "next",
-                    remedies
-                        .iter()
-                        .map(|it| remedy::describe(*it, self.plan, self.goal, self.options)),
+                    remedy::describe_all(remedies, self.plan, self.goal, self.options),
                 );
                 self.with_commands(failed, "fix the problem, then run ", *can_roll_back)
             }
