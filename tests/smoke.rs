@@ -51,7 +51,7 @@ fn plan_apply_and_verify_migrate_a_cluster_online() -> anyhow::Result<()> {
         }
         text
     });
-    for part in ["[zero-timeout-checked]", "ZooKeeper is no longer used"] {
+    for part in ["requests with timeout 0: passed", "ZooKeeper is no longer used"] {
         assert!(applied.contains(part), "{applied}");
     }
     // The controller's sessions were open during the first checks of this run.

@@ -10,7 +10,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::clients::check_monitoring;
 use super::verification::Diverged;
-use super::{BUILD, Driver, Event, failure, in_revert, interrupt, operations};
+use super::{BUILD, Driver, failure, in_revert, interrupt, operations};
 
 impl Driver<'_> {
     /// Runs a check of the schedule.
@@ -161,7 +161,7 @@ impl Driver<'_> {
             is_interrupted: interrupt::is_requested,
             report_wait: &mut |reason| {
                 if !self.is_dry_run {
-                    self.console.print(&Event::Progress(Progress::Waiting(reason)));
+                    self.console.printer.report(Progress::Waiting(reason));
                 }
             },
             notes: &mut notes,

@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use super::findings::Findings;
 use super::interrupt;
+use super::printer::Printer;
 
 /// Columns before the text of a step, as in `[ 3/12] `.
 const INDENT: usize = 8;
@@ -31,7 +32,7 @@ pub(super) enum Event {
     Diff(String),
     /// The findings of checks.
     Findings(Vec<Finding>),
-    /// Before the question, the findings and the other warnings that this run has already printed.
+    /// Before the question, the findings and the other warnings that were already printed.
     Earlier {
         findings: Vec<Finding>,
         warnings: Vec<String>,
@@ -43,14 +44,14 @@ pub(super) enum Event {
 /// The terminal, or whatever stdin and stdout are.
 #[derive(Debug)]
 pub(super) struct Console {
-    pub(super) out: Output,
+    pub(super) printer: Printer,
     pub(super) findings: Findings,
     /// The distinct texts of [`Progress::Warning`] so far.
     pub(super) warnings: Vec<String>,
 }
 
 impl Console {
-    /// Adds findings to the current step. They are printed before the next stop or start or at the end of the run,
+    /// Adds findings to the current step. They are printed before the next stop or start or at the end of the step,
     /// and summarized at the confirmation. A blocker fails the current action.
     pub(super) fn note(&mut self, findings: &[Finding]) {
         self.findings.add(None, findings.iter().cloned());
@@ -64,15 +65,7 @@ impl Console {
 
     pub(super) fn print_findings(&mut self, findings: Vec<Finding>) {
         if !findings.is_empty() {
-            self.print(&Event::Findings(findings));
-        }
-    }
-
-    /// Prints a line immediately. A failure must not end the run, which may be between a stop and its start.
-    pub(super) fn print(&mut self, line: &(impl Serialize + fmt::Display)) {
-        if !matches!(self.out.print_line(line), Ok(true)) {
-            interrupt::close_terminal();
-            interrupt::print(line);
+            self.printer.print_findings(findings);
         }
     }
 
@@ -82,12 +75,12 @@ impl Console {
         self.print_findings(new);
         findings.retain(needs_review);
         if !findings.is_empty() || !warnings.is_empty() {
-            self.print(&Event::Earlier { findings, warnings });
+            self.printer.print(&Event::Earlier { findings, warnings });
         }
         if is_confirmed {
             return Ok(true);
         }
-        self.print(&Event::Question(question));
+        self.printer.print(&Event::Question(question));
         if interrupt::is_requested() {
             return Ok(false);
         }
@@ -132,15 +125,18 @@ fn summarize(findings: &[Finding], warnings: &[String]) -> String {
         0 => format!("- {text}"),
         more => format!("- {text} (and {more} more)"),
     });
-    format!("reported above:\n{}", lines.join("\n"))
+    format!(
+        "reported so far; state/logs/runs.log in the plan has the details:\n{}",
+        lines.join("\n")
+    )
 }
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (margin, text) = match self {
-            Event::Progress(Progress::Started { number, total, title }) => {
-                (format!("[{number:2}/{total}]"), title.clone())
-            }
+            Event::Progress(Progress::Started {
+                number, total, title, ..
+            }) => (format!("[{number:2}/{total}]"), title.clone()),
             Event::Progress(Progress::Waiting(reason)) => (String::new(), format!("waiting: {reason}")),
             Event::Progress(Progress::Warning(text)) => (String::new(), format!("warning: {text}")),
             Event::Progress(Progress::Restarting(brokers)) => {

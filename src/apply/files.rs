@@ -6,7 +6,7 @@ pub(super) use kraft_bridge_observe::journal::{read_json, write_json};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
-pub(super) use kraft_bridge_site::files::{logs, read, recreate, remove, tasks};
+pub(super) use kraft_bridge_site::files::{append, logs, read, recreate, remove, tasks};
 use sha2::{Digest, Sha256};
 
 /// Returns the directory with the offsets that the brokers had when they stopped.
@@ -32,6 +32,16 @@ pub(super) fn findings(plan: &Plan, goal: Goal) -> PathBuf {
         Goal::RollBack => "rollback-findings.json",
         Goal::Revert(_) | Goal::UndoRevert => "revert-findings.json",
     })
+}
+
+/// Returns the log with every line of the runs, also those that the terminal omits.
+pub(super) fn run_log(plan: &Plan) -> PathBuf {
+    logs(plan).join("runs.log")
+}
+
+/// Returns the list of the paths that remain changed on the hosts.
+pub(super) fn changed_paths(plan: &Plan) -> PathBuf {
+    plan.state().join("changed-on-hosts.txt")
 }
 
 /// Returns the latest parity report.

@@ -26,6 +26,8 @@ pub(super) struct Findings {
     added: BTreeSet<Reported>,
     /// The [`identity`] of the findings that this run has printed.
     printed: BTreeSet<Reported>,
+    /// The findings that an earlier run of this attempt has printed.
+    earlier: BTreeSet<Reported>,
     /// The blockers since the last [`Findings::take_failure`].
     blockers: BTreeSet<Finding>,
     /// The blockers of the current step.
@@ -50,9 +52,15 @@ impl Findings {
         files::write_json(&self.path, &self.by_source)
     }
 
+    /// Treats the findings of earlier runs as printed, until another attempt begins.
+    pub(super) fn skip_earlier(&mut self) {
+        self.earlier = self.by_source.values().flatten().cloned().collect();
+    }
+
     /// Drops the earlier findings of a step that runs again. The first step drops those of an earlier attempt.
     pub(super) fn begin_step(&mut self, number: usize, title: &str) {
         self.by_source.retain(|source, _| number > 1 && source != title);
+        self.earlier.retain(|_| number > 1);
         self.step = title.to_owned();
         self.step_blockers.clear();
     }
@@ -147,15 +155,20 @@ impl Findings {
 
     /// Returns the findings of this run that have not been printed.
     pub(super) fn take_new(&mut self) -> Vec<Finding> {
-        let new = self.added.iter().filter(|it| self.printed.insert(identity(it)));
+        let new = self
+            .added
+            .iter()
+            .filter(|reported| !self.earlier.contains(reported) && self.printed.insert(identity(reported)));
         merge(new.cloned().collect())
     }
 
-    /// Returns the findings of all steps so far: those that this run has not printed, and the others.
+    /// Returns the findings of all steps so far: those that were not printed, and the others.
     pub(super) fn take_all(&mut self) -> [Vec<Finding>; 2] {
         let blockers = self.added.iter().filter(|(it, _)| self.blockers.contains(it));
         let all = self.by_source.values().flatten().chain(blockers).cloned();
-        let (earlier, new): (Vec<_>, Vec<_>) = all.partition(|it| self.printed.contains(&identity(it)));
+        let (earlier, new): (Vec<_>, Vec<_>) = all.partition(|reported| {
+            self.earlier.contains(reported) || self.printed.contains(&identity(reported))
+        });
         self.printed.extend(new.iter().chain(&self.added).map(identity));
         [new, earlier].map(merge)
     }
@@ -186,6 +199,10 @@ fn identity(reported: &Reported) -> Reported {
     ];
     if varies.contains(&finding.code) {
         finding.problem.clear();
+    }
+    // The report has it for each restart.
+    if finding.code == Code::ReplicasSampled {
+        finding = finding.code.summary_at("");
     }
     (finding, node)
 }
@@ -279,6 +296,23 @@ mod tests {
         assert_eq!(problems(second.take_all().concat()), ["prepare"]);
         second.begin_step(1, "export");
         assert!(second.take_all().concat().is_empty());
+    }
+
+    #[test]
+    fn warning_is_printed_once_in_an_attempt() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("findings.json");
+        for (step, expected) in [(1, 1), (2, 0), (1, 1)] {
+            let mut run = Findings::load(&path).unwrap();
+            run.skip_earlier();
+            run.begin_step(step, "check");
+
+            run.add(None, [warning("a", "v0")]);
+
+            assert_eq!(run.take_new().len(), expected);
+            assert_eq!(run.take_all().map(|findings| findings.len()), [0, 1]);
+            run.save().unwrap();
+        }
     }
 
     #[test]

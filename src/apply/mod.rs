@@ -22,6 +22,7 @@ mod interrupt;
 mod operations;
 mod parts;
 mod preview;
+mod printer;
 mod programs;
 pub(crate) mod readiness;
 mod record;
@@ -60,6 +61,7 @@ use self::console::{Console, Event};
 use self::findings::Findings;
 use self::parts::CaptureParts;
 pub(crate) use self::preview::Preview;
+use self::printer::Printer;
 use self::record::Recorder;
 pub(crate) use self::remedy::pace_arguments;
 use self::revert::{Revert, RevertChanges};
@@ -127,6 +129,9 @@ struct FailedAttempt {
 pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Output) -> anyhow::Result<bool> {
     let (mut driver, mut sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
+    if goal == Goal::Migrate {
+        driver.console.findings.skip_earlier();
+    }
     if sequencer.plans(Operation::CheckActivity) {
         let is_rolling_back = goal == Goal::RollBack && plan.manifest.method == Method::Online;
         let recording = if is_rolling_back || (goal == Goal::Migrate && sequencer.continues_first_restarts())
@@ -184,7 +189,7 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     summary.other_files = other_files;
     summary.deliverables = deliverables;
     summary.has_stopped_clients = driver.guards.has_stopped_clients;
-    driver.console.print(&summary);
+    driver.console.printer.print(&summary);
     Ok(summary.is_success())
 }
 
@@ -229,6 +234,11 @@ impl<'a> Driver<'a> {
         let revert = release
             .map(|release| Revert::new(plan, journal.entries(), release))
             .transpose()?;
+        let printer = Printer::new(
+            plan,
+            out,
+            !site.capabilities().controls_nodes || !site.capabilities().runs_remote_tasks,
+        )?;
         let driver = Driver {
             plan,
             goal,
@@ -243,7 +253,7 @@ impl<'a> Driver<'a> {
                 .awaiting_parity(),
             site,
             console: Console {
-                out: out.clone(),
+                printer,
                 warnings: Vec::new(),
                 findings: Findings::load(&files::findings(plan, goal))?,
             },
@@ -409,6 +419,9 @@ impl<'a> Driver<'a> {
         };
         self.restore_definitions()?;
         let deliverables = self.site.finish(uses_zookeeper)?;
+        if let Some(changes) = deliverables.as_ref().and_then(|files| files.hosts.as_ref()) {
+            atomic_file::replace(&files::changed_paths(self.plan), changes.to_string().as_bytes())?;
+        }
         let findings = deliverables.iter().flat_map(|it| it.findings.clone());
         self.console.findings.replace("definitions", findings);
         Ok(deliverables)
@@ -449,6 +462,7 @@ impl<'a> Driver<'a> {
             activity::note_starts(context);
             Ok(())
         })?;
+        self.console.printer.note_start();
         self.start_watched(launches)
     }
 
@@ -536,7 +550,11 @@ impl<'a> Driver<'a> {
             self.console.warnings.push(text.clone());
         }
         if !self.is_dry_run {
-            self.console.print(&Event::Progress(progress));
+            if matches!(progress, Progress::Finished { .. }) {
+                self.discard_failure();
+                self.console.print_new_findings();
+            }
+            self.console.printer.report(progress);
         }
     }
 }

@@ -267,8 +267,11 @@ impl<'a> Summary<'a> {
         };
         let hosts = files.hosts.iter().filter(|_| files.findings.is_empty());
         let restored = "the units and files are as before the migration";
-        let changed = "put the paths above into your configuration management, which could otherwise undo them. \
-                       Keep the old release for as long as they refer to it";
+        let changed = &format!(
+            "put the paths in {} into your configuration management, which could otherwise undo them. Keep the old \
+             release for as long as they refer to it",
+            files::changed_paths(self.plan).display()
+        );
         let edit = "to change a setting, edit server.properties or environment.sh there and restart the service; \
                     these files replace its `environment` and `env_file`";
         diagnostic
@@ -360,10 +363,6 @@ impl<'a> Summary<'a> {
 
 impl fmt::Display for Summary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let hosts = self.deliverables.as_ref().and_then(|it| it.hosts.as_ref());
-        if let Some(changes) = hosts.filter(|it| !it.is_empty()) {
-            write!(f, "\nChanged on the hosts:\n{changes}")?;
-        }
         let diagnostic = match self.ending {
             Ending::Migrated { downtime_ms } => self.migrated(*downtime_ms),
             Ending::RolledBack => self.rolled_back(),

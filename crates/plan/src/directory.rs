@@ -280,6 +280,11 @@ impl Plan {
         self.path.join("warnings.json")
     }
 
+    /// Returns the path of the codes and locations of the warnings that `plan` has printed.
+    pub fn reported(&self) -> PathBuf {
+        self.path.join("reported.json")
+    }
+
     /// Returns the path of the sources of the brokers' metrics, and of the evidence about the clients.
     pub fn clients(&self) -> PathBuf {
         self.path.join("clients.json")

@@ -83,7 +83,7 @@ pub fn recreate(directory: &Path) -> Result<(), FileError> {
 }
 
 /// Appends text to a log.
-pub(crate) fn append(log: &Path, text: &str) -> anyhow::Result<()> {
+pub fn append(log: &Path, text: &str) -> anyhow::Result<()> {
     let written = open_for_append(log)?.write_all(text.as_bytes());
     written.with_context(|| format!("cannot write {}", log.display()))
 }

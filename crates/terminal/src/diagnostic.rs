@@ -117,6 +117,12 @@ impl Diagnostic {
         texts.into_iter().fold(self, |all, text| all.line(label, text))
     }
 
+    /// Removes the labelled lines.
+    pub(crate) fn headline(mut self) -> Diagnostic {
+        self.lines.clear();
+        self
+    }
+
     /// Returns the diagnostic as laid out for `terminal`, with a trailing newline.
     pub fn render(&self, terminal: Terminal) -> String {
         let bold = Style::new().bold();

@@ -1,4 +1,4 @@
-//! Findings as diagnostics: most severe first, and grouped by code.
+//! Findings as diagnostics: ordered by severity, and grouped by code.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,6 +20,8 @@ const OPTIONS_MAX: usize = 10;
 /// The part that the findings of one diagnostic share.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Group<'a> {
+    /// True if only the headline is shown.
+    is_brief: bool,
     severity: Reverse<Severity>,
     code: &'a str,
     /// Impact and fix.
@@ -35,21 +37,56 @@ struct Members<'a> {
     accept: Vec<String>,
 }
 
-/// Findings for display. Each diagnostic is followed by an empty line.
+/// Findings for display. The text ends with an empty line.
 #[derive(Default)]
 pub struct FindingsText<'a> {
     groups: BTreeMap<Group<'a>, Members<'a>>,
     /// True for a plan's run, which the operator confirms. It lists every distinct problem, and shows `not checked` in
     /// place of the severity of a check that had no result.
     is_for_run: bool,
+    /// True to end with the blockers, which then stay on the screen, and to put no empty lines between the others.
+    is_compact: bool,
 }
 
 impl<'a> FindingsText<'a> {
     /// Groups the findings of a command that takes `--accept`.
     pub fn new(findings: &'a [Finding]) -> FindingsText<'a> {
+        FindingsText::grouped(findings, |_| false)
+    }
+
+    /// Groups the findings of a plan's checks: first a line for each that needs no action, and last the blockers.
+    pub fn for_plan(findings: &'a [Finding]) -> FindingsText<'a> {
+        // The table of the checks has that.
+        let shown = findings
+            .iter()
+            .filter(|finding| finding.code != Code::NotCheckedHere);
+        FindingsText {
+            is_compact: true,
+            ..FindingsText::grouped(shown, is_note)
+        }
+    }
+
+    /// Like [`FindingsText::for_run`], with only a line for those that need no review or that the operator `has_seen`.
+    pub fn for_progress(findings: &'a [Finding], has_seen: impl Fn(&Finding) -> bool) -> FindingsText<'a> {
+        let is_brief = |finding: &Finding| {
+            is_note(finding) && !needs_review(finding)
+                || finding.severity < Severity::Blocker && has_seen(finding)
+        };
+        FindingsText {
+            is_for_run: true,
+            is_compact: true,
+            ..FindingsText::grouped(findings, is_brief)
+        }
+    }
+
+    fn grouped(
+        findings: impl IntoIterator<Item = &'a Finding>,
+        is_brief: impl Fn(&Finding) -> bool,
+    ) -> FindingsText<'a> {
         let mut text = FindingsText::default();
         for finding in findings {
             let group = Group {
+                is_brief: is_brief(finding),
                 severity: Reverse(finding.severity),
                 code: finding.code.name(),
                 advice: (&finding.impact, &finding.fix),
@@ -74,6 +111,7 @@ impl<'a> FindingsText<'a> {
         let mut text = FindingsText::default();
         for notice in notices {
             let group = Group {
+                is_brief: false,
                 severity: Reverse(notice.severity),
                 code: &notice.code,
                 advice: notice.advice(),
@@ -87,7 +125,11 @@ impl<'a> FindingsText<'a> {
 
 impl fmt::Display for FindingsText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (group, Members { findings, accept }) in &self.groups {
+        let mut groups = Vec::from_iter(&self.groups);
+        if self.is_compact {
+            groups.sort_by_key(|(group, _)| (!group.is_brief, group.severity.0));
+        }
+        for (index, &(group, Members { findings, accept })) in groups.iter().enumerate() {
             let (code, (impact, fix)) = (group.code, group.advice);
             let info = Code::from_name(code).map(Code::info);
             let has_note = info.is_some_and(|info| !info.note.is_empty());
@@ -117,7 +159,14 @@ impl fmt::Display for FindingsText<'_> {
                 .lines("fix", (!fix.is_empty()).then_some(fix))
                 .lines("accept", accept)
                 .lines("see", link);
-            writeln!(f, "{diagnostic}")?;
+            let diagnostic = if group.is_brief {
+                diagnostic.headline()
+            } else {
+                diagnostic
+            };
+            let next = groups.get(index + 1).map(|(next, _)| next.severity.0);
+            let is_dense = self.is_compact && next.is_some_and(|next| next < Severity::Blocker);
+            write!(f, "{diagnostic}{}", if is_dense { "" } else { "\n" })?;
         }
         Ok(())
     }
@@ -127,6 +176,11 @@ impl fmt::Display for FindingsText<'_> {
 pub fn needs_review(finding: &Finding) -> bool {
     finding.severity > Severity::Info
         || (finding.code.info().is_inconclusive && finding.code != Code::NotCheckedHere)
+}
+
+/// Returns true if a finding needs no action, so that its headline suffices.
+fn is_note(finding: &Finding) -> bool {
+    finding.severity == Severity::Info && finding.fix.is_empty()
 }
 
 /// Returns a diagnostic with the headline and the locations of a non-empty group.

@@ -90,6 +90,9 @@ pub enum Progress {
         total: usize,
         /// Its title.
         title: String,
+        /// True if it changes nothing.
+        #[serde(skip)]
+        is_check: bool,
     },
     /// The reason to wait, such as `broker 2 is not live`. Reported when it changes, and every two minutes.
     Waiting(String),

@@ -52,7 +52,7 @@ fn offline_dry_runs_and_confirmations_cover_the_next_steps() {
         "not checked[program-not-checked]",
     );
     migration.assert_running(&[1], None);
-    assert_prints(&migration, APPLY, 1, "warning[unclean-shutdown]");
+    assert_prints(&migration, APPLY, 1, "- unclean-shutdown: ");
     assert_required(
         &migration,
         "programs/kafka-new",
@@ -70,7 +70,7 @@ fn offline_dry_runs_and_confirmations_cover_the_next_steps() {
         0,
         "--apply --timeout 240s",
     );
-    assert_prints(&migration, "apply plan --yes", 0, "warning[unclean-shutdown]");
+    assert_prints(&migration, "apply plan --yes", 0, "- unclean-shutdown: ");
 
     assert_required(
         &migration,

@@ -389,6 +389,7 @@ impl Sequencer {
                 } else {
                     title
                 },
+                is_check: step.is_check(),
             });
         }
     }

@@ -127,14 +127,16 @@ fn lost_files_are_reported_before_the_next_stop() {
         &format!("{script}rm -r removed-0 refilled-0/*\n{FORGET_STARTS}"),
     );
 
-    for _ in 0..2 {
+    for is_first in [true, false] {
         let output = migration.run(APPLY, 1);
         assert_finding(&output, "error[records-deleted]", "oldest-0");
         assert_finding(&output, "error[segment-lost]", "middle-0/1");
         assert_finding(&output, "error[segment-lost]", "follower-0/1");
         assert_finding(&output, "error[records-lost]", "newest-0");
         assert_finding(&output, "error[records-lost]", "removed-0");
-        assert_finding(&output, "warning[replica-copied]", "refilled-0");
+        if is_first {
+            assert_finding(&output, "warning[replica-copied]", "refilled-0");
+        }
         assert!(output.contains("(started; its checks have not passed)"));
     }
     let output = migration.run("verify plan", 1);
