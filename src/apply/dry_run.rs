@@ -5,17 +5,24 @@
 use std::fs::{self, File};
 use std::os::unix::fs::symlink;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_diagnostics::Finding;
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding, count_blockers};
 use kraft_bridge_files::atomic_file::{self, FileError, list_names};
+use kraft_bridge_files::private;
 use kraft_bridge_observe::journal::Journal;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Ending, Goal};
+use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
+use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
 use super::{ApplyOptions, Driver, RevertChanges, files, plain_text, remedy};
+
+/// The timeout of a task in [`first_checks`], which can include the download of an image.
+const TIMEOUT: Duration = Duration::from_mins(10);
 
 /// The result of a dry run.
 #[derive(Default, Serialize)]
@@ -47,11 +54,46 @@ pub(super) fn dry_run(
     out: &mut Output,
 ) -> anyhow::Result<DryRun> {
     let _lock = Journal::open(plan)?;
+    let result = on_copy(plan, goal, options, false, out)?;
+    out.report_unmatched(&options.newly_accepted, &result.findings);
+    Ok(result)
+}
+
+/// Runs the checks that precede the first change of a migration, and returns their findings. The plan must stop and
+/// start its nodes itself, must have passed `preflight`, and must be new or locked. Leaves nothing on the hosts.
+pub(crate) fn first_checks(plan: &Plan) -> Vec<Finding> {
+    let options = ApplyOptions {
+        executor: ExecutorOptions::default(),
+        is_confirmed: false,
+        timeout: TIMEOUT,
+        hook_timeout: TIMEOUT,
+        pace: Pace::default(),
+        watch: Duration::ZERO,
+        newly_accepted: Vec::new(),
+    };
+    let (mut findings, problem) = match on_copy(plan, Goal::Migrate, &options, true, &mut Output::new(false))
+    {
+        Ok(result) => (result.findings, result.problem),
+        Err(error) => (Vec::new(), Some(plain_text(&error))),
+    };
+    if let Some(problem) = problem.filter(|_| count_blockers(&findings) == 0) {
+        findings.push(Code::ApplyWouldStop.at("apply", problem.lines().map(str::trim).join(": ")));
+    }
+    findings
+}
+
+fn on_copy(
+    plan: &Plan,
+    goal: Goal,
+    options: &ApplyOptions,
+    is_for_plan: bool,
+    out: &mut Output,
+) -> anyhow::Result<DryRun> {
     let copy = copy_plan(plan).context("cannot copy the plan for the dry run")?;
     // Messages name the files that the operator can edit.
     let (from, to) = (copy.path.to_string_lossy(), plan.path.to_string_lossy());
     let restore = |text: &str| text.replace(&*from, &to);
-    let result = drive(&copy, plan, goal, options, out);
+    let result = drive(&copy, plan, goal, options, is_for_plan, out);
     fs::remove_dir_all(&copy.path).map_err(FileError::at(&copy.path, "remove"))?;
     let mut result = result.map_err(|error| anyhow::Error::msg(restore(&plain_text(&error))))?;
     for finding in &mut result.findings {
@@ -62,7 +104,6 @@ pub(super) fn dry_run(
     }
     result.findings.sort();
     result.findings.dedup();
-    out.report_unmatched(&options.newly_accepted, &result.findings);
     Ok(result)
 }
 
@@ -71,10 +112,11 @@ fn drive(
     plan: &Plan,
     goal: Goal,
     options: &ApplyOptions,
+    is_for_plan: bool,
     out: &mut Output,
 ) -> anyhow::Result<DryRun> {
     let (mut driver, sequencer) = Driver::new(copy, goal, options, out)?;
-    driver.is_dry_run = true;
+    (driver.is_dry_run, driver.is_for_plan) = (true, is_for_plan);
     let mut sequencer = sequencer.dry_run();
     let problem = match driver.drive(goal, &mut sequencer) {
         Ok(Ending::Failed { step, problem, .. }) => {
@@ -112,6 +154,9 @@ fn keep_report(copy: &Plan, problem: String) -> anyhow::Result<String> {
 /// Copies a plan into its own private directory, replacing the copy of a dry run that was killed.
 fn copy_plan(plan: &Plan) -> Result<Plan, FileError> {
     let (path, logs) = (plan.state().join("dry-run"), files::logs(plan));
+    if !plan.state().exists() {
+        private::create_directory(&plan.state())?;
+    }
     copy_directory(&plan.path, &path, &[&path, &logs])?;
     let copy = Plan { path, ..plan.clone() };
     let linked = fs::create_dir_all(&logs).and_then(|()| symlink(&logs, files::logs(&copy)));

@@ -58,6 +58,7 @@ use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, Verb};
 use kraft_bridge_terminal::{Output, plain_text};
 
 use self::console::{Console, Event};
+pub(crate) use self::dry_run::first_checks;
 use self::findings::Findings;
 use self::parts::CaptureParts;
 pub(crate) use self::preview::Preview;
@@ -103,6 +104,8 @@ struct Driver<'a> {
     revert: Option<Revert<'a>>,
     /// A dry run prints no progress.
     is_dry_run: bool,
+    /// True in the dry run with which `plan` ends. The plan was just checked, and nothing is installed.
+    is_for_plan: bool,
     guards: Memory,
     capture: CaptureParts,
     validations: Validations,
@@ -259,6 +262,7 @@ impl<'a> Driver<'a> {
             },
             revert,
             is_dry_run: false,
+            is_for_plan: false,
         };
         Ok((driver, sequencer))
     }
@@ -509,6 +513,11 @@ impl<'a> Driver<'a> {
 
     fn position(&self) -> anyhow::Result<Position> {
         Ok(sequencer::position(&self.plan.manifest, self.journal.entries())?)
+    }
+
+    /// Returns false for a dedicated controller that `plan` cannot check, because that would create its volume or pod.
+    fn exists(&self, id: NodeId) -> bool {
+        !(self.is_for_plan && self.site.capabilities().creates_controllers) || self.broker_ids().contains(&id)
     }
 
     fn broker_ids(&self) -> Vec<NodeId> {

@@ -44,6 +44,7 @@ impl Driver<'_> {
                 let watch = self.options.watch;
                 self.with_context(|context| activity::record(context, watch))
             }
+            Operation::Preflight if self.is_for_plan => Ok(()),
             Operation::Preflight => {
                 preflight(plan, findings)?;
                 self.guard(|context| clients::check(context, |_| true)).map(drop)

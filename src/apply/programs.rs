@@ -42,11 +42,10 @@ impl Driver<'_> {
         accept(&mut findings, &self.plan.manifest.accepted);
         // Plans have saved the site's findings under this name.
         self.console.findings.replace("containers", findings);
-        let Programs {
-            required,
-            fallback,
-            files,
-        } = programs;
+        let [required, fallback, files] =
+            &[&programs.required, &programs.fallback, &programs.files].map(|launches| {
+                Vec::from_iter(launches.iter().copied().filter(|launch| self.exists(launch.node)))
+            });
         self.console.findings.replace(CHECK, Vec::<Finding>::new());
         let mut findings = Vec::new();
         // One call suffices unless it fails, and each one adds to an outage.

@@ -27,12 +27,18 @@ impl<'a> Driver<'a> {
     ///
     /// Fails if the task fails on any node, or if the nodes' results contradict each other.
     pub(super) fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {
-        let (plan, nodes) = (self.plan, &self.nodes(nodes)?);
+        let (plan, nodes) = (
+            self.plan,
+            &self.nodes(nodes.into_iter().filter(|id| self.exists(*id)))?,
+        );
         match task {
             Task::Check => {
                 self.install_nodes(nodes)?;
                 let checked = self.send(nodes, |_| task::Check)?;
-                check_owners(&checked)?;
+                // The installation creates the controllers' directories for Kafka's user.
+                if !self.is_for_plan {
+                    check_owners(&checked)?;
+                }
                 check_earlier_logs(plan, &checked)?;
                 self.guard(|context| addresses::check(context, &checked))?;
                 store_samples(plan, &checked)?;
@@ -160,9 +166,13 @@ impl<'a> Driver<'a> {
     ///
     /// Fails if the task cannot run on one of their hosts.
     pub(super) fn find_processes(&mut self, ids: Vec<NodeId>) -> anyhow::Result<ProcessReports> {
-        let found = self.send(&self.nodes(ids)?, |_| task::FindProcess(None));
+        let (existing, absent): (Vec<_>, Vec<_>) = ids.into_iter().partition(|id| self.exists(*id));
+        let found = self.send(&self.nodes(existing)?, |_| task::FindProcess(None));
         let found = found.context("cannot check whether a node that does not respond is running")?;
-        Ok(found.into_iter().map(|(node, it)| (node.id, it.report)).collect())
+        let reports = found.into_iter().map(|(node, found)| (node.id, found.report));
+        Ok(reports
+            .chain(absent.into_iter().map(|id| (id, Default::default())))
+            .collect())
     }
 }
 

@@ -23,7 +23,7 @@ use kraft_bridge_terminal::Output;
 use super::Outcome;
 use super::container_args::ContainerArgs;
 use super::host_args::HostArgs;
-use crate::apply::BUILD;
+use crate::apply::{BUILD, first_checks};
 use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
 
 // The headings of the options that only `--help` shows.
@@ -210,7 +210,12 @@ impl Plan {
             clients,
             hosts,
         };
-        let summary = create_plan(request, location, &self.output.context("pass --output")?)?;
+        let summary = create_plan(
+            request,
+            location,
+            &self.output.context("pass --output")?,
+            first_checks,
+        )?;
         out.report_unmatched(&self.accept, &summary.report.findings);
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.report.is_clear()))
@@ -219,9 +224,12 @@ impl Plan {
 
 fn refresh(request: &RefreshRequest, directory: &Path, out: &mut Output) -> anyhow::Result<Outcome> {
     let executor = ExecutorOptions::last_used(&kraft_bridge_plan::Plan::load_for_refresh(directory)?)?;
-    let result = refresh_plan(request, directory, &mut |plan, nodes| {
-        process_settings(BUILD, plan, nodes, &executor)
-    })?;
+    let result = refresh_plan(
+        request,
+        directory,
+        &mut |plan, nodes| process_settings(BUILD, plan, nodes, &executor),
+        first_checks,
+    )?;
     out.report_unmatched(&request.accepted, &result.report.findings);
     out.print(&result)?;
     Ok(Outcome::from_success(result.report.is_clear()))

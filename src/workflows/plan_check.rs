@@ -47,15 +47,25 @@ const NO_BROKERS: &str = "no broker runs in ZooKeeper mode";
 const APACHE_SESSIONS: &str = "Apache Kafka's controllers do not report theirs; `apply` checks at its end";
 const MIGRATED: &str = "it has been migrated";
 const ON_OTHER_HOSTS: &str = "`apply` checks the other hosts' files";
+const FIRST_CHECKS: &str = "first checks of `apply`";
+/// The reasons why those checks are incomplete.
+const NO_EXECUTOR: &str = "the nodes' ports and directories; `rehearse` has Kafka validate the files";
+const NOT_INSTALLED: &str = "the new Kafka validates its files once `apply` has installed it";
+const NO_CONTROLLERS: &str = "the controllers' containers, which `apply` creates";
+/// The name under which the text combines the checks of the files, except the first.
+const GENERATED_FILES: &str = "generated files";
 /// The checks of the files and their names, in the order of the report.
 const FILE_CHECKS: [(FileCheck, &str); 6] = [
     (FileCheck::Cluster, "plan matches the cluster"),
     (FileCheck::Keys, "keys, values and classes"),
     (FileCheck::Settings, "effective settings"),
-    (FileCheck::Topology, "ids, voters and addresses"),
+    (FileCheck::Topology, "ids, voters and listeners"),
     (FileCheck::Stores, "stores and config providers"),
     (FileCheck::Credentials, "credentials and principals"),
 ];
+
+/// Runs the checks that precede the first change of `apply`, and returns their findings.
+pub(crate) type FirstChecks = fn(&Plan) -> Vec<Finding>;
 
 /// Result of [`check_plan`]. Serializes as `kraft-bridge preflight PLAN --json`.
 #[derive(Debug, Default, Serialize)]
@@ -77,7 +87,7 @@ pub(crate) struct PlanReport {
     pub(crate) images: Vec<String>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Check {
     name: &'static str,
@@ -446,6 +456,44 @@ impl PlanReport {
         self.checks.rotate_left(1);
     }
 
+    /// Appends the checks that `apply` runs before its first change, unless it has made one. They need the live
+    /// cluster, and a plan that is new or locked.
+    pub(crate) fn add_first_checks(
+        &mut self,
+        plan: &Plan,
+        first_checks: FirstChecks,
+        is_live: bool,
+        accepted: &[Acceptance],
+    ) {
+        if plan.started().exists() {
+            return;
+        }
+        let (mut findings, skipped) = if !plan.manages_nodes() {
+            (Vec::new(), NO_EXECUTOR)
+        } else if !is_live {
+            (Vec::new(), NOT_LIVE)
+        } else if !self.is_clear() {
+            (Vec::new(), "the blockers come first")
+        } else {
+            let mut plan = plan.clone();
+            plan.manifest.accepted = accepted.to_vec();
+            let skipped = if self.images.is_empty() {
+                NOT_INSTALLED
+            } else {
+                NO_CONTROLLERS
+            };
+            (first_checks(&plan), skipped)
+        };
+        let is_known = |new: &Finding| {
+            self.findings
+                .iter()
+                .any(|old| (old.code, &old.path, old.severity) == (new.code, &new.path, new.severity))
+        };
+        findings.retain(|finding| needs_review(finding) && !is_known(finding));
+        self.prepend(FIRST_CHECKS, findings, Some(skipped), accepted);
+        self.checks.rotate_left(1);
+    }
+
     /// Adds a line to a verdict that does not cover the clients.
     pub(crate) fn qualify(&self, verdict: Diagnostic) -> Diagnostic {
         let is_unchecked = self.findings.iter().any(|it| it.code == Code::ClientsNotChecked);
@@ -495,14 +543,32 @@ impl PlanReport {
             .line("next", "fix the errors above, then run preflight again"),
         })
     }
+
+    /// Returns the table of the checks, and an empty line.
+    pub(crate) fn table(&self) -> String {
+        let mut rows = Vec::<Check>::new();
+        for check in &self.checks {
+            let is_of_files = FILE_CHECKS[1..].iter().any(|(_, name)| *name == check.name);
+            match rows.last_mut() {
+                Some(row) if is_of_files && row.name == GENERATED_FILES => {
+                    row.blockers += check.blockers;
+                    row.warnings += check.warnings;
+                    row.not_checked = row.not_checked.or(check.not_checked);
+                }
+                _ if is_of_files => rows.push(Check {
+                    name: GENERATED_FILES,
+                    ..check.clone()
+                }),
+                _ => rows.push(check.clone()),
+            }
+        }
+        Terminal::stdout().fields(rows.iter().map(|row| (row.name, row))) + "\n"
+    }
 }
 
 impl fmt::Display for PlanReport {
-    /// Writes one line per check, then the findings.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lines = self.checks.iter().map(|check| (check.name, check));
-        writeln!(f, "{}", Terminal::stdout().fields(lines))?;
-        FindingsText::new(&self.findings).fmt(f)
+        write!(f, "{}{}", self.table(), FindingsText::for_plan(&self.findings))
     }
 }
 

@@ -67,7 +67,7 @@ fn offline_plan_is_private_and_migrate_accepts_its_files() {
     stdout(&mut plan(dir.path(), "offline", &[1, 2, 3]), 0);
 
     assert_private(&plan_dir);
-    let expected = ".gitignore alerts.yml broker-client.properties controller-client.properties nodes plan.json runbook.md warnings.json";
+    let expected = ".gitignore alerts.yml broker-client.properties controller-client.properties nodes plan.json reported.json runbook.md warnings.json";
     assert_eq!(names(&plan_dir).join(" "), expected);
     assert_eq!(
         names(&plan_dir.join("nodes/1")),
@@ -85,21 +85,25 @@ fn offline_plan_is_private_and_migrate_accepts_its_files() {
 }
 
 #[test]
-fn summary_has_one_diff_per_distinct_file_and_no_secret() {
+fn runbook_has_one_diff_per_distinct_file_and_no_secret() {
     let dir = tempfile::tempdir().unwrap();
 
-    let text = stdout(&mut plan(dir.path(), "online", &[1, 2, 3]), 0);
+    let summary = stdout(&mut plan(dir.path(), "online", &[1, 2, 3]), 0);
 
+    assert!(!summary.contains("compared with"), "{summary}");
+    let text = summary + &fs::read_to_string(dir.path().join("plan/runbook.md")).unwrap();
     for expected in [
+        "open c1.invalid:9093, c1.invalid:9094, c2.invalid:9093 to all nodes",
+        "Kafka 4.4 needs Java 17",
         "online, from Kafka 2.8 to 4.4, after an upgrade to 3.9",
         "9 broker restarts and 3 controller restarts",
         "http://127.0.0.1:9405/ on c1.invalid",
         "broker 1: server.properties, compared with original.properties (likewise for 3)\n",
         // Only broker 2 has this dynamic config.
         "broker 2: server.properties, compared with original.properties\n",
-        "  +log.cleaner.threads=2\n",
+        "\n+log.cleaner.threads=2\n",
         "controller 3000: server.properties (likewise for 3001, 3002)\n",
-        "  -password.encoder.secret=[redacted]\n",
+        "\n-password.encoder.secret=[redacted]\n",
     ] {
         assert!(text.contains(expected), "{expected} is not in\n{text}");
     }
@@ -127,6 +131,52 @@ fn plan_with_a_blocker_is_written_and_not_overwritten() {
     assert!(written.contains_key(Path::new("plan.json")));
     stdout(&mut plan(dir.path(), "offline", &[1, 2, 3]), 2);
     assert_eq!(tree(&dir.path().join("plan")), written);
+}
+
+#[test]
+fn blockers_follow_the_table_and_the_warnings() {
+    let dir = tempfile::tempdir().unwrap();
+
+    let text = stdout(&mut plan(dir.path(), "offline", &[1, 2]), 1);
+
+    let positions =
+        ["\ngenerated files ", "\ninfo[", "\nwarning[", "\nerror["].map(|start| text.rfind(start));
+    assert!(positions[0].is_some() && positions.is_sorted(), "{text}");
+}
+
+#[test]
+fn reporter_is_removed_as_the_fix_describes() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut command = plan(dir.path(), "online", &[1, 2, 3]);
+    for id in 1..=3 {
+        let file = dir.path().join(format!("{id}.properties"));
+        let lines = "metric.reporters=a.Reporter\nreporter.topic=metrics\n";
+        fs::write(&file, fs::read_to_string(&file).unwrap() + lines).unwrap();
+    }
+    assert!(stdout(&mut command, 0).contains("[class-not-checked]"));
+
+    let nodes = dir.path().join("plan/nodes");
+    for (name, _) in tree(&nodes) {
+        if name.extension().is_some() && !name.ends_with("original.properties") {
+            let text = fs::read_to_string(nodes.join(&name)).unwrap();
+            fs::write(
+                nodes.join(name),
+                text.replace("a.Reporter,", "").replace("a.Reporter", ""),
+            )
+            .unwrap();
+        }
+    }
+    let mut refresh = kraft_bridge();
+    refresh.args([
+        "plan",
+        "--from",
+        CAPTURE,
+        "--accept",
+        "setting-changed@metric.reporters",
+        "--refresh",
+    ]);
+
+    assert!(!stdout(refresh.arg(dir.path().join("plan")), 0).contains("[class-not-checked]"));
 }
 
 #[test]

@@ -33,8 +33,12 @@ fn plan_shows_no_value_of_a_plugin() {
         fs::write(&file, fs::read_to_string(&file).unwrap() + lines).unwrap();
     }
 
-    let text = format!("{:?}", command.output().unwrap());
+    let output = command.output().unwrap();
 
+    let text = format!(
+        "{output:?}{}",
+        fs::read_to_string(dir.path().join("plan/runbook.md")).unwrap()
+    );
     assert!(
         text.contains("+policy.header=[redacted]") && !text.contains("canary"),
         "{text}"

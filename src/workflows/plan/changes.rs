@@ -1,13 +1,14 @@
 //! The differences between the generated files and the files that they are derived from.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use anstyle::{AnsiColor, Style};
 use itertools::Itertools;
 use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
 use kraft_bridge_plan::document::{Document, Line};
-use kraft_bridge_plan::generate::{Draft, Generated};
-use kraft_bridge_plan::{Node, Stage};
+use kraft_bridge_plan::generate::Draft;
+use kraft_bridge_plan::{Manifest, Node, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::Escaped;
 use kraft_bridge_terminal::Terminal;
@@ -22,6 +23,9 @@ const CONTROLLER_IDENTITY: &[&str] = &[
     "log.dirs",
     "node.id",
 ];
+
+/// The files of all nodes.
+type Configs = BTreeMap<(NodeId, Stage), Document>;
 
 /// The changes in one stage of one or more nodes.
 #[derive(Debug, Serialize)]
@@ -43,13 +47,12 @@ pub(super) struct Change {
 }
 
 /// Returns the distinct changes for the final files, and for those of migration mode.
-pub(super) fn distinct(generated: &Generated) -> Vec<Change> {
-    let files = generated
-        .manifest
+pub(super) fn distinct(manifest: &Manifest, configs: &Configs) -> Vec<Change> {
+    let files = manifest
         .nodes
         .iter()
         .cartesian_product([Stage::Final, Stage::Migration]);
-    grouped(files.filter_map(|(node, stage)| Change::new(generated, node, stage)))
+    grouped(files.filter_map(|(node, stage)| Change::new(configs, node, stage)))
 }
 
 /// Returns the distinct changes that a refresh has made to existing files.
@@ -114,7 +117,7 @@ fn grouped(all: impl Iterator<Item = Change>) -> Vec<Change> {
 
 impl Change {
     /// Returns `None` if the node has no file for the stage.
-    fn new(generated: &Generated, node: &Node, stage: Stage) -> Option<Change> {
+    fn new(configs: &Configs, node: &Node, stage: Stage) -> Option<Change> {
         let (role, identity, base) = match node.broker {
             Some(_) => ("broker", BROKER_IDENTITY, Some(Stage::Original)),
             None => (
@@ -123,7 +126,7 @@ impl Change {
                 (stage != Stage::Final).then_some(Stage::Final),
             ),
         };
-        let lines = |stage| generated.configs.get(&(node.id, stage)).map(Document::lines);
+        let lines = |stage| configs.get(&(node.id, stage)).map(Document::lines);
         let (old, new) = (base.and_then(lines).unwrap_or_default(), lines(stage)?);
         let changed = changed_lines(old, new);
         let pattern = changed.iter().map(|change| match change.1.key() {
@@ -138,6 +141,26 @@ impl Change {
             lines: changed.iter().map(shown).collect(),
             pattern: pattern.collect(),
         })
+    }
+
+    /// Returns a paragraph of the runbook.
+    pub(super) fn markdown(&self) -> String {
+        let lines = self.lines.iter().map(|line| Escaped(line).to_string() + "\n");
+        format!("\n{}\n\n```diff\n{}```\n", self.heading(), lines.format(""))
+    }
+
+    fn heading(&self) -> String {
+        let mut heading = match self.nodes.first() {
+            Some(id) => format!("{} {id}: {}", self.role, self.file),
+            None => self.file.clone(),
+        };
+        if let Some(base) = &self.compared_with {
+            heading += &format!(", compared with {base}");
+        }
+        if self.nodes.len() > 1 {
+            heading += &format!(" (likewise for {})", self.nodes[1..].iter().join(", "));
+        }
+        heading
     }
 }
 
@@ -156,20 +179,10 @@ fn changed_lines(old: &[Line], new: &[Line]) -> Vec<(char, Line)> {
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let terminal = Terminal::stdout();
-        let mut heading = match self.nodes.first() {
-            Some(id) => format!("{} {id}: {}", self.role, self.file),
-            None => self.file.clone(),
-        };
-        if let Some(base) = &self.compared_with {
-            heading += &format!(", compared with {base}");
-        }
-        if self.nodes.len() > 1 {
-            heading += &format!(" (likewise for {})", self.nodes[1..].iter().join(", "));
-        }
         writeln!(
             f,
             "{}",
-            terminal.paint(Style::new().bold(), &terminal.wrap(&heading, 0, 2))
+            terminal.paint(Style::new().bold(), &terminal.wrap(&self.heading(), 0, 2))
         )?;
         for line in &self.lines {
             let color = if line.starts_with('-') {

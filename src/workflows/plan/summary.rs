@@ -12,10 +12,11 @@ use kraft_bridge_plan::sequencer::MigrationState;
 use kraft_bridge_plan::{Cost, Manifest, Method, Upgrade, batch_list, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
-use kraft_bridge_terminal::{Diagnostic, Terminal};
+use kraft_bridge_terminal::{Diagnostic, FindingsText, Terminal};
 use serde::Serialize;
 
 use super::changes::Change;
+use super::write::RUNBOOK;
 use crate::workflows::plan_check::PlanReport;
 
 /// A plan that was written. Serializes as `kraft-bridge plan --json`.
@@ -97,7 +98,7 @@ impl Summary {
                 "migration:",
                 format!("{}, from Kafka {from} to {to}{upgrade}", manifest.method),
             ),
-            ("brokers:", manifest.brokers().map(|node| node.id).join(", ")),
+            ("brokers:", self.brokers()),
             (
                 "controllers:",
                 format!("{controllers} ({program}, {quorum} quorum)"),
@@ -132,11 +133,50 @@ impl Summary {
         );
         fields.extend(self.rounds().map(|rounds| ("rounds:", rounds)));
         fields.extend(self.interval().map(|interval| ("interval:", interval)));
-        fields.extend(manifest.controllers().filter_map(|node| {
-            let url = self.status_pages.get(&node.id)?;
-            Some(("status page:", format!("{url} on {}", node.host)))
-        }));
+        fields.extend(self.java().map(|java| ("java:", java)));
+        fields.extend(self.ports().map(|ports| ("ports:", ports)));
+        let pages = manifest
+            .controllers()
+            .filter_map(|node| Some((self.status_pages.get(&node.id)?, &node.host)));
+        let pages = BTreeMap::from_iter(pages.into_group_map()).into_iter();
+        let pages = pages
+            .map(|(url, hosts)| format!("{url} on {}", hosts.iter().join(", ")))
+            .join("; ");
+        fields.extend((!pages.is_empty()).then_some(("status page:", pages)));
         fields
+    }
+
+    /// Lists the brokers. On hosts, their units and users show whether `plan` has found the right processes.
+    fn brokers(&self) -> String {
+        let brokers = self.manifest.brokers();
+        let groups = brokers.chunk_by(|node| self.report.hosts.service(node.id));
+        let mut texts = groups.into_iter().map(|(service, nodes)| {
+            let ids = nodes.map(|node| node.id).join(", ");
+            service.map_or(ids.clone(), |service| format!("{ids} {service}"))
+        });
+        texts.join("; ")
+    }
+
+    /// Describes a change of the brokers' Java. An image has its own.
+    fn java(&self) -> Option<String> {
+        let release = self.manifest.release;
+        if !self.report.hosts.is_empty() {
+            return self.report.hosts.java_changes();
+        }
+        (self.report.images.is_empty() && release.is_at_least_4())
+            .then(|| format!("Kafka {release} needs Java 17 or later on every node"))
+    }
+
+    /// Describes the connections that a firewall must newly allow.
+    fn ports(&self) -> Option<String> {
+        let controllers = self.manifest.voters().values().join(", ");
+        let targets = match self.manifest.method {
+            Method::Online => "ZooKeeper and the brokers",
+            Method::Offline => "the brokers",
+        };
+        (self.report.images.is_empty() && !self.is_adopted).then(|| {
+            format!("open {controllers} to all nodes and this host, and {targets} to the controllers")
+        })
     }
 
     fn restarts(&self) -> String {
@@ -211,9 +251,11 @@ impl Summary {
                 "next",
                 format!("to continue the migration, `kraft-bridge apply {path}`"),
             ),
-            0 => Diagnostic::ok(format!("wrote the plan to {path}; it contains secrets"))
-                .line("next", format!("`{}`", self.rehearse_command))
-                .line("next", format!("`kraft-bridge apply {path}`")),
+            0 => Diagnostic::ok(format!(
+                "wrote the plan to {path}; it contains secrets. Its {RUNBOOK} lists the steps and the changes"
+            ))
+            .line("next", format!("`{}`", self.rehearse_command))
+            .line("next", format!("`kraft-bridge apply {path}`")),
             blockers => {
                 let blockers = counted(blockers, "blocker", "blockers");
                 Diagnostic::error(format!("wrote the plan to {path}, but it has {blockers}")).line(
@@ -256,15 +298,11 @@ pub(super) fn with_reversal(conclusion: Diagnostic, path: &str, is_finalized: bo
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", Terminal::stdout().fields(self.fields()))?;
-        for change in &self.changes {
-            writeln!(f, "{change}")?;
-        }
-        if !self.report.hosts.is_empty() {
-            writeln!(f, "`apply` will write on the hosts:\n{}", self.report.hosts)?;
-        }
+        write!(f, "{}", self.report.table())?;
         if let Some(warning) = self.unavailable_topics() {
             writeln!(f, "{warning}")?;
         }
-        write!(f, "{}{}", self.report, self.report.qualify(self.conclusion()))
+        let findings = FindingsText::for_plan(&self.report.findings);
+        write!(f, "{findings}{}", self.report.qualify(self.conclusion()))
     }
 }

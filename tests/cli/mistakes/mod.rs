@@ -289,10 +289,7 @@ fn stores_of_other_hosts_are_not_reported_as_ok() {
     cluster.plan("--method offline --controller 3000@controller.invalid:9093");
     assert_eq!(cluster.blockers(""), [""; 0]);
     let text = cluster.text();
-    assert!(
-        text.contains("[not-checked-here]") && text.contains("not checked here: `apply`"),
-        "{text}"
-    );
+    assert!(text.contains("not checked here: `apply`"), "{text}");
 }
 
 #[test]

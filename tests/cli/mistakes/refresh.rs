@@ -109,7 +109,11 @@ fn interrupted_refresh_blocks_the_plan_until_it_is_completed() {
             .contains("plan --refresh")
     );
     cluster.refresh("", 0);
-    assert_eq!(fs::read_to_string(plan.path.join("runbook.md")).unwrap(), "new");
+    assert!(
+        fs::read_to_string(plan.path.join("runbook.md"))
+            .unwrap()
+            .starts_with("new\n")
+    );
 }
 
 #[test]

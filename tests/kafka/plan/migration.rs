@@ -62,14 +62,14 @@ impl Migration {
     }
 
     /// Writes the plan, with additional `options`.
-    pub(crate) fn plan(&self, method: &str, options: &str) {
+    pub(crate) fn plan(&self, method: &str, options: &str) -> String {
         let arguments = self.cluster.plan_arguments(method, &self.controllers).unwrap();
         // The controllers take consecutive ports, so each cluster gets a loopback address of its own.
         let [high, low] = free_port().unwrap().to_be_bytes();
         self.run(
             &format!("{arguments} --metrics 127.1.{high}.{low}:9404 {options}"),
             0,
-        );
+        )
     }
 
     /// Rehearses the plan, which must not stop or start a node.

@@ -48,6 +48,8 @@ pub struct Readiness {
     pub paths: BTreeSet<PathBuf>,
     /// Its start command.
     pub command: String,
+    /// The feature releases of Java before and after, if a broker does not keep its own.
+    pub java_change: Option<(u32, u32)>,
 }
 
 impl Check {
@@ -106,6 +108,12 @@ impl Readiness {
         let user = definition.broker.account.find()?;
         self.lacks_user = user.is_none();
         self.command = resolved.command.join(" ");
+        if definition.controller().is_none() {
+            let old = java::feature_release(&java::own(&definition.broker));
+            self.java_change = old
+                .zip(java::feature_release(&resolved.java))
+                .filter(|(old, new)| old != new);
+        }
         self.paths
             .extend(resolved.files.iter().map(|file| file.path.clone()));
         self.paths.extend(definition.copies());

@@ -32,6 +32,9 @@ struct Changes {
     paths: BTreeSet<PathBuf>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     users: BTreeSet<String>,
+    /// The feature releases of a broker's Java before and after.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    java: BTreeSet<(u32, u32)>,
 }
 
 #[derive(Debug, Serialize)]
@@ -169,6 +172,25 @@ impl HostChanges {
         self.0.is_empty()
     }
 
+    /// Describes a node's service, as in `in kafka.service as kafka`; `None` if its host has not reported it.
+    pub fn service(&self, node: NodeId) -> Option<String> {
+        let Service { unit, user } = self.0.values().find_map(|changes| changes.nodes.get(&node))?;
+        Some(format!("in {unit} as {user}"))
+    }
+
+    /// Describes the hosts whose brokers get another Java; `None` if there are none.
+    pub fn java_changes(&self) -> Option<String> {
+        let changes = self
+            .0
+            .iter()
+            .flat_map(|(host, changes)| changes.java.iter().map(move |java| (java, host)));
+        let groups = BTreeMap::from_iter(changes.into_group_map());
+        let mut texts = groups
+            .iter()
+            .map(|((old, new), hosts)| format!("from {old} to {new} on {}", short_list(hosts)));
+        (!groups.is_empty()).then(|| texts.join("; "))
+    }
+
     pub(super) fn add(&mut self, host: &str, paths: BTreeSet<PathBuf>) {
         if !paths.is_empty() {
             self.0.entry(host.to_owned()).or_default().paths.extend(paths);
@@ -184,6 +206,7 @@ impl HostChanges {
                 user: readiness.user.clone(),
             };
             changes.nodes.insert(node.id, service);
+            changes.java.extend(readiness.java_change);
             if readiness.lacks_user {
                 changes.users.insert(readiness.user.clone());
             }
@@ -193,7 +216,13 @@ impl HostChanges {
 
 impl fmt::Display for HostChanges {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (host, Changes { nodes, paths, users }) in &self.0 {
+        for (
+            host,
+            Changes {
+                nodes, paths, users, ..
+            },
+        ) in &self.0
+        {
             let services = nodes
                 .iter()
                 .map(|(id, Service { unit, user })| format!("node {id} in {unit} as {user}"));

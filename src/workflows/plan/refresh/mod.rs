@@ -28,8 +28,8 @@ use kraft_bridge_site::containers::images::ImageChoice;
 use self::read::{Reader, Seen};
 use self::summary::Refreshed;
 use super::hosts::{HostOptions, HostRefresh};
-use super::{changes, containers, load_files};
-use crate::workflows::plan_check::check_plan_with;
+use super::{changes, containers, details, load_files};
+use crate::workflows::plan_check::{FirstChecks, check_plan_with};
 
 /// The inputs of [`refresh_plan`]. Each field is an option of `plan`.
 #[derive(Debug)]
@@ -60,13 +60,14 @@ pub(crate) fn refresh_plan(
     request: &RefreshRequest,
     directory: &Path,
     processes: ProcessReader<'_>,
+    first_checks: FirstChecks,
 ) -> anyhow::Result<Refreshed> {
     let unlocked = Plan::load_for_refresh(directory)?;
     let journal = Journal::open(&unlocked)?;
     commit::complete(&unlocked)?;
     let plan = Plan::load(directory)?;
     let position = position(&plan.manifest, journal.entries())?;
-    let result = refresh(request, plan, position, processes);
+    let result = refresh(request, plan, position, processes, first_checks);
     // After an interrupted commit, the next refresh completes the manifest.
     if let Ok(unchanged) = Plan::load(directory)
         && !result.as_ref().is_ok_and(|refreshed| !refreshed.is_rejected)
@@ -81,6 +82,7 @@ fn refresh(
     mut plan: Plan,
     position: Position,
     processes: ProcessReader<'_>,
+    first_checks: FirstChecks,
 ) -> anyhow::Result<Refreshed> {
     ensure!(
         request.images.is_empty() || !position.is_in_hand_over() || position.is_at_hand_over,
@@ -181,6 +183,7 @@ fn refresh(
                 .add_clients(&plan, clients.assess(&plan), &changes.accepted);
         }
     }
+    let differences = changes::distinct(&new.manifest, &new.configs());
     findings.extend(
         [
             new.pending(&changes.running),
@@ -194,6 +197,12 @@ fn refresh(
     result
         .report
         .prepend("changes in the cluster", findings, skipped, &[]);
+    if !result.has_begun && !plan.started().exists() {
+        result
+            .report
+            .add_first_checks(&plan, first_checks, request.from.is_none(), &changes.accepted);
+        details::write(&plan, &differences, &result.report)?;
+    }
     Ok(result)
 }
 

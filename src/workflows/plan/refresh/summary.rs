@@ -41,7 +41,7 @@ pub(crate) struct Refreshed {
     is_finalized: bool,
     /// True if the journal or the cluster shows a step of the migration.
     #[serde(skip)]
-    has_begun: bool,
+    pub(super) has_begun: bool,
     /// True if this attempt cannot continue.
     #[serde(skip)]
     pub(super) needs_rollback: bool,
@@ -163,7 +163,10 @@ impl Refreshed {
         };
         let conclusion = match self.report.blockers {
             0 => Diagnostic::ok(result),
-            _ => Diagnostic::error(format!("{result}. It has {blockers} to fix first")),
+            _ => Diagnostic::error(format!("{result}. It has {blockers} to fix first")).lines(
+                "next",
+                (!self.has_begun).then(|| format!("after the fixes, `kraft-bridge plan --refresh {path}`")),
+            ),
         };
         let conclusion = conclusion.lines("next", &self.next);
         match self.position.goal {

@@ -29,11 +29,18 @@ fn start(name: &str, brokers: usize, load: Busy, additional: Properties) -> Migr
 fn busy_cluster_migrates_online_in_one_run() {
     let migration = start("plan-busy", 3, Busy::FULL, Properties::new());
     let mut load = Busy::FULL.start(&migration.cluster.clients).unwrap();
-    migration.plan("online", "");
+    let planned = migration.plan("online", "");
 
     let output = migration.apply();
 
     load.ensure_running().unwrap();
+    // Two warnings of four lines are about this cluster: it has no ACLs, and SASL without TLS.
+    assert!(planned.lines().count() <= 40 + 2 * 4);
+    // Nine steps always have a line. Those of the checks and waits depend on the speed of the machine.
+    let is_timed = |line: &&str| line.starts_with('[') || line.contains("waiting: ");
+    assert!(output.lines().filter(|line| !is_timed(line)).count() <= 70 - 9);
+    let log = std::fs::read_to_string(migration.cluster.dir.join("plan/state/logs/runs.log")).unwrap();
+    assert!(log.contains("Wait for dual write") && log.contains("done in"));
     assert!(migration.cluster.largest_leader_share().unwrap() <= 115);
     for (code, count) in [
         ("data-checked", 1),

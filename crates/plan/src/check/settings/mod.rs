@@ -223,7 +223,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
 }
 
 /// Returns true if a controller can reach the brokers' ZooKeeper with its own value for `name`. It may need other
-/// addresses, and the brokers may have their TLS settings as system properties. `apply` tries them before any stop.
+/// addresses, and the brokers may have their TLS settings as system properties. `apply` tries the addresses before any stop.
 fn may_differ(file: &File<'_>, context: &Context<'_>, name: &str) -> bool {
     let mut originals = context.originals.iter().map(|old| &old.properties);
     if name == ZOOKEEPER_CONNECT {

@@ -7,8 +7,8 @@ use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
     APPLY, ENTRYPOINT_FAILED, FAILING_IMAGE, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC,
     WORKING_IMAGE, abandon_hand_over, assert_contains, assert_exit_fails_at_once,
-    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version,
-    roll_back_and_migrate_with_apache, wait_for_output, wait_until_rejected,
+    assert_image_validates_files, assert_missing_image_is_rejected, assert_none_deleted, assert_retention,
+    latest_version, roll_back_and_migrate_with_apache, wait_for_output, wait_until_rejected,
 };
 
 const PROJECT: &str = "--compose compose.yaml";
@@ -155,6 +155,11 @@ fn unusable_storage_and_images_fail_early() {
     host.run(&format!("{UP} --remove-orphans --timeout 120"));
 
     assert_missing_image_is_rejected(&host, PROJECT);
+    assert_image_validates_files(&host, PROJECT);
+    assert!(
+        !host.run("docker volume ls").contains("controller"),
+        "`plan` left a volume"
+    );
     assert_eq!(start_times(&host), before, "a container was stopped");
 
     assert_exit_fails_at_once(&host, PROJECT);

@@ -10,8 +10,8 @@ use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
     APPLY, ENTRYPOINT_FAILED, FAILING_IMAGE, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC,
     WORKING_IMAGE, abandon_hand_over, assert_contains, assert_exit_fails_at_once,
-    assert_missing_image_is_rejected, assert_none_deleted, assert_retention, latest_version,
-    roll_back_and_migrate_with_apache, wait_for_output, wait_until_rejected,
+    assert_image_validates_files, assert_missing_image_is_rejected, assert_none_deleted, assert_retention,
+    latest_version, roll_back_and_migrate_with_apache, wait_for_output, wait_until_rejected,
 };
 
 const CLAIMS: &str =
@@ -143,6 +143,13 @@ fn unusable_sets_and_images_fail_early() {
     host.run("kubectl delete -f empty-dir.yaml");
 
     assert_missing_image_is_rejected(&host, "--statefulset cp-kafka");
+    assert_image_validates_files(&host, "--statefulset cp-kafka");
+    assert!(
+        !host
+            .run("kubectl get statefulsets,pods,pvc")
+            .contains("controller"),
+        "`plan` left a controller"
+    );
     assert_eq!(host.run(states), before, "a broker was stopped");
 
     assert_exit_fails_at_once(&host, "--statefulset cp-kafka");
@@ -201,7 +208,7 @@ fn run_with_deletions(
     let output = loop {
         let (before, mut seen) = (deleted, 0);
         let (status, output) = host.kraft_bridge_during(arguments, |output| {
-            let steps = output.matches("done in ").count();
+            let steps = output.lines().filter(|line| line.starts_with('[')).count();
             if steps_left > 0 && steps > seen {
                 steps_left -= 1;
                 next = now() + Duration::from_secs(rng.u64(0..20));

@@ -84,6 +84,22 @@ fn assert_missing_image_is_rejected(host: &Host, target: &str) {
     }
 }
 
+/// Asserts that `plan` has the image's Kafka validate a broker's file, and that the plan passes once that is corrected.
+fn assert_image_validates_files(host: &Host, target: &str) {
+    let plan = format!("plan {target} --method offline --accept setting-changed --output validated");
+    assert!(!host.kraft_bridge(&plan, 0).contains("[config-"));
+    let files = "$(grep -l process.roles=broker validated/nodes/*/server.properties)";
+
+    host.shell(&format!("sed -i '$a replica.fetch.wait.max.ms=99000' {files}"));
+    // The trial of the hand-over would also fail, but it covers only the final file of one broker.
+    let output = host.kraft_bridge("plan --refresh validated --accept hand-over-unavailable", 1);
+    assert_contains(&output, "error[config-rejected]");
+    assert_contains(&output, "replica.fetch.wait.max.ms");
+
+    host.shell(&format!("sed -i '$d' {files}"));
+    host.kraft_bridge("plan --refresh validated", 0);
+}
+
 /// Asserts that the hand-over fails with this `output`, and completes the migration without it.
 /// Then selects the `next_image`.
 fn abandon_hand_over(host: &Host, output: &[&str], next_image: &str) {
@@ -100,7 +116,7 @@ fn abandon_hand_over(host: &Host, output: &[&str], next_image: &str) {
 fn assert_exit_fails_at_once(host: &Host, target: &str) {
     host.script("images exiting");
     host.kraft_bridge(
-        &format!("plan {target} --method offline --image kraft-bridge-test/exiting:1 --output plan"),
+        &format!("plan {target} --method offline --image kraft-bridge-test/exiting:1 --output plan --accept hand-over-unavailable"),
         0,
     );
     let (output, elapsed) =

@@ -124,8 +124,10 @@ impl Cluster {
         }
     }
 
-    /// Asserts that `output` lists the files that a migration writes.
-    pub(super) fn assert_lists_files(&self, output: &str) {
+    /// Asserts that `output` names a `file` of the plan, which lists the files that a migration writes.
+    pub(super) fn assert_lists_files(&self, output: &str, file: &str) {
+        assert_contains(output, file);
+        let output = &std::fs::read_to_string(self.dir.join("plan").join(file)).unwrap();
         assert_contains(output, &format!("/opt/kafka_2.13-{KAFKA_NEWEST}"));
         assert_contains(output, &format!("/etc/systemd/system/{CONTROLLER_UNIT}.service"));
         assert_contains(output, "/etc/kafka/node-3000.properties");

@@ -34,7 +34,7 @@ fn rollback_and_revert_through_ansible_restore_every_file() {
 
     let archive = archive_option(KAFKA_NEWEST);
     let plan = format!("plan --ansible hosts/inventory {archive} --method offline --output plan");
-    cluster.assert_lists_files(&cluster.kraft_bridge(&plan));
+    cluster.assert_lists_files(&cluster.kraft_bridge(&plan), "runbook.md");
     cluster.kraft_bridge("rehearse plan");
     files.assert_unchanged(&cluster);
 
@@ -45,7 +45,10 @@ fn rollback_and_revert_through_ansible_restore_every_file() {
     assert_restored();
     load.wait_for_acknowledgement().unwrap();
 
-    cluster.assert_lists_files(&cluster.kraft_bridge(&format!("{APPLY} --yes")));
+    cluster.assert_lists_files(
+        &cluster.kraft_bridge(&format!("{APPLY} --yes")),
+        "state/changed-on-hosts.txt",
+    );
     cluster.assert_migrated();
     assert_settings_kept(&cluster, &brokers, KAFKA_NEWEST);
     load.wait_for_acknowledgement().unwrap();

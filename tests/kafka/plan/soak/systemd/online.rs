@@ -32,7 +32,9 @@ fn online_migration_over_ssh_ends_on_ordinary_hosts() {
 
     let archive = archive_option(KAFKA_NEWEST);
     let plan = format!("plan --ssh broker-1 {archive} --method online --output plan");
-    cluster.assert_lists_files(&cluster.kraft_bridge(&plan));
+    let output = cluster.kraft_bridge(&plan);
+    cluster.assert_lists_files(&output, "runbook.md");
+    assert_contains(&output, "from 8 to 17 on ");
     cluster.kraft_bridge("rehearse plan");
     files.assert_unchanged(&cluster);
 
@@ -43,7 +45,10 @@ fn online_migration_over_ssh_ends_on_ordinary_hosts() {
     std::fs::remove_dir_all(cluster.dir.join("plan")).unwrap();
     assert_contains(&cluster.kraft_bridge(&plan), "adopted the migration");
 
-    cluster.assert_lists_files(&cluster.kraft_bridge(&format!("{APPLY} --yes")));
+    cluster.assert_lists_files(
+        &cluster.kraft_bridge(&format!("{APPLY} --yes")),
+        "state/changed-on-hosts.txt",
+    );
     assert_settings_kept(&cluster, &brokers, KAFKA_NEWEST);
     assert_contains(
         &cluster.run(ROLE, "curl -fsS localhost:7071/metrics"),

@@ -110,7 +110,7 @@ fn service_of_another_user_does_not_pass_for_a_broker() {
 
     start("data/other");
     let output = cluster.kraft_bridge(&plan_command(""));
-    assert_contains(&output, "node 1 in kafka.service as kafka");
+    assert_contains(&output, "1 in kafka.service as kafka");
     assert!(!cluster.dir.join("plan/nodes/0").exists());
     assert_eq!(changed(), before);
 
@@ -155,7 +155,7 @@ fn controllers_host_chooses_its_own_account_and_java() {
     )));
     assert_contains(
         &output,
-        "node 1 in kafka.service as root, node 2 in second.service as kafka",
+        "1 in kafka.service as root; 2 in second.service as kafka",
     );
     assert_contains(&output, "controller 3000 will run without JMX_PORT, -javaagent:");
     cluster.kraft_bridge("rehearse plan");
