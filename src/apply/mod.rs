@@ -162,7 +162,7 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
         },
     )?;
     let ending = driver.drive(goal, &mut sequencer);
-    let finished = ending.and_then(|ending| Ok((driver.finish(&ending)?, ending)));
+    let finished = ending.and_then(|ending| driver.finish(ending));
     let (deliverables, mut ending) = finished.map_err(|error| {
         driver.console.print_new_findings();
         recorder.abort(plan, &error, &driver.console.findings);
@@ -406,8 +406,9 @@ impl<'a> Driver<'a> {
         self.site.restore(self.is_dry_run).map(|it| self.warn(it))
     }
 
-    /// Lets the site write the final definitions if the run has reached its goal.
-    fn finish(&mut self, ending: &Ending) -> anyhow::Result<Option<Deliverables>> {
+    /// Lets the site write the final definitions if the run has reached its goal. The run fails instead if a node would
+    /// not survive a restart.
+    fn finish(&mut self, ending: Ending) -> anyhow::Result<(Option<Deliverables>, Ending)> {
         let uses_zookeeper = match ending {
             Ending::Migrated { .. } => false,
             // A revert can also begin before the last step of the migration.
@@ -419,16 +420,26 @@ impl<'a> Driver<'a> {
                 false
             }
             Ending::RolledBack | Ending::Reverted { .. } => true,
-            _ => return Ok(None),
+            _ => return Ok((None, ending)),
         };
         self.restore_definitions()?;
+        self.check_next_starts(|node| !uses_zookeeper || node.broker.is_some())?;
+        if let Some(problem) = self.console.findings.take_failure() {
+            let failed = Ending::Failed {
+                step: "Check what the next start of each node would run".to_owned(),
+                problem,
+                can_roll_back: false,
+                remedies: Vec::new(),
+            };
+            return Ok((None, failed));
+        }
         let deliverables = self.site.finish(uses_zookeeper)?;
         if let Some(changes) = deliverables.as_ref().and_then(|files| files.hosts.as_ref()) {
             atomic_file::replace(&files::changed_paths(self.plan), changes.to_string().as_bytes())?;
         }
         let findings = deliverables.iter().flat_map(|it| it.findings.clone());
         self.console.findings.replace("definitions", findings);
-        Ok(deliverables)
+        Ok((deliverables, ending))
     }
 
     /// Notes `findings` with the plan's accepted codes applied. Returns true if no blocker remains.

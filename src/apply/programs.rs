@@ -7,7 +7,7 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, accept};
 use kraft_bridge_guard::settings::plan_file;
 use kraft_bridge_plan::check::RunningNode;
-use kraft_bridge_plan::sequencer::{Launch, Programs};
+use kraft_bridge_plan::sequencer::{Goal, Launch, Position, Programs};
 use kraft_bridge_plan::{Method, Node, Program, RunningConfig};
 use kraft_bridge_protocol::text::short_list;
 
@@ -38,6 +38,20 @@ impl Driver<'_> {
             || (!self.is_dry_run && required.iter().any(is_same))
     }
 
+    /// Reports the selected nodes that run, but whose hosts would start something else, such as after a reboot.
+    pub(super) fn check_next_starts(&mut self, is_selected: impl Fn(&Node) -> bool) -> anyhow::Result<()> {
+        let Position { running, down, .. } = self.position()?;
+        let launches = running.into_values().filter(|launch| {
+            !down.contains(&launch.node) && self.plan.manifest.node(launch.node).is_some_and(&is_selected)
+        });
+        let mut findings = self
+            .site
+            .check_next_starts(&self.services(&launches.collect_vec())?, self.is_dry_run);
+        accept(&mut findings, &self.plan.manifest.accepted);
+        self.console.findings.replace("next starts", findings);
+        Ok(())
+    }
+
     /// Fails if a required program cannot start. Reports the other failures, start commands that shorten retention,
     /// files that Kafka rejects, and what the executor cannot check.
     pub(super) fn check_programs(&mut self, programs: &Programs) -> anyhow::Result<()> {
@@ -50,6 +64,10 @@ impl Driver<'_> {
         accept(&mut findings, &self.plan.manifest.accepted);
         // Plans have saved the site's findings under this name.
         self.console.findings.replace("containers", findings);
+        // The other goals write the files of each node again.
+        if self.goal == Goal::Migrate && !is_in_outage {
+            self.check_next_starts(|_| true)?;
+        }
         let [required, fallback, files] =
             &[&programs.required, &programs.fallback, &programs.files].map(|launches| {
                 Vec::from_iter(launches.iter().copied().filter(|launch| self.exists(launch.node)))

@@ -20,7 +20,11 @@ use super::{ApplyOptions, files, pace_arguments, plain_text, record, remedy, rev
 use crate::report::migration::MigrationReport;
 
 /// The warnings that lead to a loss after the migration, unless the operator acts.
-const FOLLOW_UPS: [Code; 2] = [Code::OffsetsWithFixedExpiry, Code::OldFormatCompacted];
+const FOLLOW_UPS: [Code; 3] = [
+    Code::OffsetsWithFixedExpiry,
+    Code::OldFormatCompacted,
+    Code::OldReleaseNeeded,
+];
 
 /// The result of a run.
 #[derive(Debug, Serialize)]
@@ -279,13 +283,17 @@ impl<'a> Summary<'a> {
         let hosts = files.hosts.iter().filter(|_| files.findings.is_empty());
         let restored = "the units and files are as before the migration";
         let changed = &format!(
-            "put the paths in {} into your configuration management, which could otherwise undo them. Keep the old \
-             release for as long as they refer to it",
+            "put the paths in {} into your configuration management before you resume it",
             files::changed_paths(self.plan).display()
         );
         let edit = "to change a setting, edit server.properties or environment.sh there and restart the service; \
                     these files replace its `environment` and `env_file`";
+        let successors = files.hosts.iter().filter(|hosts| hosts.has_node_files()).map(|_| {
+            "from now on, /etc/kafka/node-ID.properties for a node's settings, and /etc/default/kafka-node-ID for its JVM"
+        });
         diagnostic
+            .lines("edit", successors)
+            .lines("tools", files.tools.iter().map(|path| quoted(path)))
             .lines("commit", files.public.iter().map(|path| quoted(path)))
             .lines(
                 "secret",

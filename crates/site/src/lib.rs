@@ -21,6 +21,7 @@ use std::path::PathBuf;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
+use kraft_bridge_node::kafka::jvm::ExpectedChanges;
 use kraft_bridge_node::kafka::validation::Validation;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
@@ -79,6 +80,12 @@ pub trait Site {
         Ok(None)
     }
 
+    /// Reports the running `services` whose next start by their hosts would run something else. Restores their lost
+    /// files, except in a dry run.
+    fn check_next_starts(&self, _services: &[Service<'_>], _is_dry_run: bool) -> Vec<Finding> {
+        Vec::new()
+    }
+
     /// Starts ZooKeeper for a revert if [`Site::finish`] has removed it. If it was down, returns how to start it by hand.
     fn restore_zookeeper(&self, _is_dry_run: bool) -> anyhow::Result<Option<String>> {
         Ok(None)
@@ -104,9 +111,9 @@ pub trait Site {
         Ok(BTreeSet::new())
     }
 
-    /// Returns the JVM options that the operator has removed from a node's service, according to `plan --refresh`.
-    fn removed_options(&self, _node: NodeId) -> Vec<String> {
-        Vec::new()
+    /// Returns the ways in which a node's next process is known to differ from its current one.
+    fn expected_changes(&self, _node: NodeId) -> ExpectedChanges {
+        ExpectedChanges::default()
     }
 
     /// Returns true if the hand-over has copied a broker's data to another volume.
@@ -165,6 +172,9 @@ pub struct Deliverables {
     /// The paths that remain changed on hosts with systemd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hosts: Option<systemd::HostChanges>,
+    /// The directory with the tools of the new release on those hosts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tools: Option<PathBuf>,
     /// The remaining manual work, such as a service that still refers to ZooKeeper.
     pub findings: Vec<Finding>,
 }

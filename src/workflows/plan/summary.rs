@@ -136,6 +136,9 @@ impl Summary {
         fields.extend(self.rounds().map(|rounds| ("rounds:", rounds)));
         fields.extend(self.interval().map(|interval| ("interval:", interval)));
         fields.extend(self.java().map(|java| ("java:", java)));
+        let pause =
+            "pause any configuration management before `apply`; it would undo the changes to the hosts";
+        fields.extend((!self.report.hosts.is_empty()).then(|| ("hosts:", pause.to_owned())));
         fields.extend(self.ports().map(|ports| ("ports:", ports)));
         let pages = manifest
             .controllers()

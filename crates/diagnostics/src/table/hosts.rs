@@ -18,8 +18,41 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
     UnitNeedsReview = "unit-needs-review", Blocker(ByCode),
         summary: "a broker's unit runs scripts whose effects are unknown",
         impact: "the broker may fail at a later start, such as after a reboot or once ZooKeeper is stopped",
-        fix: "move what a start script prepares to ExecStartPre, and remove waits for ZooKeeper. Then run \
-            `kraft-bridge plan --refresh PLAN`, or accept this blocker";
+        fix: "move what a start script prepares to ExecStartPre, and remove waits for ZooKeeper. If a command edits the \
+            old configuration file, put its result into that file and remove the command. Then run \
+            `systemctl daemon-reload` and `kraft-bridge plan --refresh PLAN`, or accept this blocker";
+    UnitKeepsCommand = "unit-keeps-command", Info,
+        summary: "a broker's unit has a command that will still run after the migration",
+        impact: "if the command fails, for example without ZooKeeper or the old release, the broker may not start",
+        fix: "none, unless the command depends on them";
+    HostIsManaged = "host-is-managed", Warning,
+        summary: "a host shows signs of configuration management",
+        impact: "its next run can remove the files of the migration, and restart a broker with the old release",
+        fix: "pause it on all hosts before `apply`, as with `puppet agent --disable`. Resume it once it has the files in \
+            the plan's state/changed-on-hosts.txt";
+    NextStartDiffers = "next-start-differs", Blocker(ByCode),
+        summary: "the next start of a node by systemd would not run what the node runs now",
+        impact: "after a restart or a reboot, the node would not start, or would run a release that serves nothing",
+        fix: "pause the configuration management or other tool that has changed the files, and run the command again",
+        note: "a run checks this before each confirmation and at its end, and restores the files that are lost",
+        is_for_one_run: true;
+    NextStartNotChecked = "next-start-not-checked", Warning,
+        summary: "systemd could not be asked what the next start of a node would run",
+        impact: "if another tool has changed the node's unit, the node fails at its next restart",
+        fix: "correct the cause, and run the command again",
+        is_inconclusive: true;
+    LogsMoved = "logs-moved", Warning,
+        summary: "a broker writes its application logs to the directory of the old release",
+        impact: "the new release logs to /var/log, and a log shipper that reads the old directory gets no more lines",
+        fix: "add the new directory to any log shipper and rotation. To choose another one, set LOG_DIR in the unit, \
+            restart the broker, and run `kraft-bridge plan --refresh PLAN`";
+    OldReleaseNeeded = "old-release-needed", Warning,
+        summary: "a node needs data, a key store or another file that is in the old release, or behind a link to it",
+        impact: "deleting the old release, or pointing the link at another one, would break the node or delete its data",
+        fix: "keep the old release and its link. To remove them, first stop the node, move the file elsewhere, change \
+            the setting that names it, and start the node; during a migration, then run `kraft-bridge plan --refresh PLAN`",
+        note: "the node gets its own copies of the Log4j file, the JAAS file, agents and plugins. A file that the \
+            settings name stays where it is, because other tools renew such files";
     CodeFromBroker = "code-from-broker", Blocker(ByCode),
         summary: "a broker has plugins, agents or JVM options that a controller outside its host or container does not get",
         impact: "plugins, agents and options can run any code, so with them a compromised broker would compromise the \

@@ -150,7 +150,7 @@ fn read_start<'a>(context: &Context<'a>, launch: Launch) -> anyhow::Result<Start
     let (plan, expected) = (context.plan, context.expected);
     let mut before = read::saved(plan, launch)?;
     if let Some(jvm) = before.process.as_mut().and_then(|process| process.jvm.as_mut()) {
-        jvm.forget(&context.site.removed_options(launch.node));
+        jvm.forget(&context.site.expected_changes(launch.node));
     }
     let file = read::plan_file(plan, launch)?;
     let is_edited =

@@ -70,7 +70,7 @@ impl Archive {
     }
 
     /// Returns the directory that it is installed in.
-    pub(super) fn home(&self) -> PathBuf {
+    pub fn home(&self) -> PathBuf {
         Path::new("/opt").join(&self.name)
     }
 

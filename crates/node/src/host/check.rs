@@ -20,7 +20,7 @@ use super::process::listening_ports;
 use super::render::HOLD_DROP_IN;
 use super::service::Resolved;
 use super::systemctl::Properties;
-use super::{dependencies, environment, java, render};
+use super::{dependencies, environment, java, management, render};
 use crate::kafka::apache_version;
 use crate::kafka::variables::LOG_DIR;
 
@@ -50,6 +50,12 @@ pub struct Readiness {
     pub command: String,
     /// The feature releases of Java before and after, if a broker does not keep its own.
     pub java_change: Option<(u32, u32)>,
+    /// The new directory of its application logs, if they were in the old release.
+    pub moved_logs: Option<PathBuf>,
+    /// The paths that will still depend on the old release.
+    pub in_old_release: BTreeSet<PathBuf>,
+    /// The tools that seem to manage the host's configuration.
+    pub managed_by: Vec<String>,
 }
 
 impl Check {
@@ -118,13 +124,18 @@ impl Readiness {
             .extend(resolved.files.iter().map(|file| file.path.clone()));
         self.paths.extend(definition.copies());
         self.paths.extend(definition.directories());
+        self.moved_logs = definition.moved_logs();
+        self.paths.extend(self.moved_logs.clone());
         self.paths.insert(render::hold(&definition.unit).path);
         self.paths.insert(LEDGER.into());
         for path in &self.paths {
             require_space(path, 0)?;
         }
         ledger.require_unclaimed(definition, &resolved.files)?;
+        self.in_old_release = resolved.paths_in_old_release(definition)?;
         let shown = Properties::of(&definition.unit)?;
+        let config = definition.controller().map_or(&definition.config.0[..], |_| &[]);
+        self.managed_by = management::tools(&shown, config);
         match &definition.role {
             Role::Controller(_) => check_controller(definition, &resolved, &shown)?,
             Role::AdoptedController { .. } => check_kept_unit(&definition.unit, &shown)?,
@@ -139,6 +150,8 @@ impl Readiness {
             groups: Vec::new(),
         });
         self.check_access(definition, &resolved, &user)?;
+        self.paths
+            .extend(resolved.marks.iter().map(|mark| mark.path.clone()));
         match definition.software {
             Software::Bridge(_) => Ok(()),
             _ => java::try_options(&resolved.java, &user, environment::options(&resolved.variables)),
@@ -164,7 +177,8 @@ impl Readiness {
         }
         // Java 17 exits if it cannot create its GC log, where Java 8 only warned.
         for path in log_paths(definition, resolved) {
-            let will_be_created = !path.exists() && self.paths.contains(&path);
+            let is_new = |part: &Path| !part.exists() && self.paths.contains(part);
+            let will_be_created = path.ancestors().any(is_new);
             if will_be_created {
                 continue;
             }
@@ -197,11 +211,7 @@ fn log_paths(definition: &Definition, resolved: &Resolved) -> Vec<PathBuf> {
     if let Some(directory) = resolved.variables.get(LOG_DIR) {
         paths.push(definition.directory().join(directory));
     }
-    if definition.controller().is_none()
-        && let Some((file, _)) = &definition.broker.output
-    {
-        paths.push(file.clone());
-    }
+    paths.extend(definition.output().map(|(file, _)| file));
     paths
 }
 

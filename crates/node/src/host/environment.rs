@@ -9,9 +9,9 @@ use kraft_bridge_protocol::endpoint::is_loopback;
 
 use super::model::{Broker, Controller, Definition};
 use crate::kafka::jvm::{AGENTS, DEFAULT_TUNING, HEAP_OPTIONS, LOG_DIR as LOG_DIR_OPTION};
-use crate::kafka::references::relocate;
+use crate::kafka::references::{absolute_paths, relocate};
 use crate::kafka::variables::{
-    HEAP, JMX, JMX_PORT, LOG_DIR, LOGGING, OPTIONS, READ_BY_JAVA, RMI_HOST, TUNING, Variables,
+    HEAP, JMX, JMX_PORT, LOG_DIR, LOG4J_FILES, LOGGING, OPTIONS, READ_BY_JAVA, RMI_HOST, TUNING, Variables,
     controller_heap, from_options, is_exportable, is_modern, joined_options,
 };
 
@@ -234,20 +234,39 @@ pub fn jaas(broker: &Broker) -> Option<PathBuf> {
     Some(broker.directory.join(path))
 }
 
+/// Returns the path of the Log4j file in the `options` of a JVM.
+pub(super) fn log4j_file(options: &[String]) -> Option<PathBuf> {
+    let mut named = options
+        .iter()
+        .filter(|option| starts_with_any(option, &LOG4J_FILES));
+    absolute_paths(named.next_back()?).next().map(Path::to_owned)
+}
+
+/// Returns the port of a broker's JMX exporter.
+pub fn exporter_port(broker: &Broker) -> Option<u16> {
+    let exporters = metrics_agents(broker).filter(|(_, path)| *path == "metrics");
+    exporters.last().map(|(port, _)| port)
+}
+
 /// Returns the URL of a broker's JMX exporter or Jolokia agent, with `{host}` for its host.
 pub fn metrics_url(broker: &Broker) -> Option<String> {
+    let (port, path) = metrics_agents(broker).last()?;
+    Some(format!("http://{{host}}:{port}/{path}"))
+}
+
+/// Returns the port and the path at which each agent of a broker serves metrics.
+fn metrics_agents(broker: &Broker) -> impl Iterator<Item = (u16, &'static str)> {
     let agents = inputs(broker)
         .flat_map(|text| text.split_whitespace())
         .filter(|option| option.starts_with("-javaagent:"));
-    let urls = agents.filter_map(|agent| {
+    agents.filter_map(|agent| {
         let path = if agent.contains("port=") {
             "jolokia"
         } else {
             "metrics"
         };
-        Some(format!("http://{{host}}:{}/{path}", ports_in(agent).next()?))
-    });
-    urls.last()
+        Some((ports_in(agent).next()?, path))
+    })
 }
 
 /// Returns true if a path or an entry of a class path stands for `file`.

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::account::Account;
 use super::model::{Broker, Content, Definition, KnownController, UNITS};
 use super::render::HOLD_DROP_IN;
+use super::superseded::{self, Mark};
 use super::systemctl::parse_environment_file;
 use crate::kafka::variables::Variables;
 
@@ -68,6 +69,9 @@ struct Entry {
     /// The files that were added.
     created: BTreeSet<PathBuf>,
     edited: BTreeMap<PathBuf, Edit>,
+    /// The operator's files that were marked as superseded.
+    #[serde(default)]
+    marked: BTreeSet<PathBuf>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -297,6 +301,35 @@ impl Ledger {
         self.save()?;
         self.create_directory(parent(path), Access::own(0o755))?;
         Ok(replace_with_access(path, &file.content, access)?)
+    }
+
+    /// Marks files as superseded.
+    pub(super) fn mark(&mut self, unit: &str, marks: &[Mark]) -> anyhow::Result<()> {
+        let entry = self.units.entry(unit.to_owned()).or_default();
+        entry.marked.extend(marks.iter().map(|mark| mark.path.clone()));
+        self.save()?;
+        for mark in marks {
+            superseded::set(&mark.path, &mark.lines)?;
+        }
+        Ok(())
+    }
+
+    /// Removes all marks of a unit.
+    pub(super) fn unmark(&mut self, unit: &str) -> anyhow::Result<()> {
+        if let Some(entry) = self.units.get_mut(unit) {
+            for path in std::mem::take(&mut entry.marked) {
+                superseded::set(&path, "")?;
+            }
+        }
+        self.save()
+    }
+
+    /// Returns the files that were marked for a unit.
+    pub(super) fn marked(&self, unit: &str) -> impl Iterator<Item = PathBuf> {
+        self.units
+            .get(unit)
+            .into_iter()
+            .flat_map(|entry| entry.marked.clone())
     }
 
     /// Creates a directory unless it exists. Its missing parents belong to root.

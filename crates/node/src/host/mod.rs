@@ -16,11 +16,15 @@ pub mod environment;
 mod install;
 mod java;
 mod ledger;
+mod management;
 mod model;
+mod next_start;
+mod old_release;
 mod process;
 mod render;
 mod restrict;
 mod service;
+mod superseded;
 mod survey;
 mod systemctl;
 #[cfg(test)]
@@ -42,7 +46,10 @@ pub use self::account::Account;
 pub use self::check::{Check, Readiness};
 pub use self::install::Install;
 pub use self::ledger::LEDGER;
-pub use self::model::{Broker, Content, Controller, Definition, KnownController, Role, Software, Unit};
+pub use self::model::{
+    Broker, Content, Controller, Definition, KnownController, Role, Software, Unit, VARIABLES_PREFIX,
+};
+pub use self::next_start::{CheckNextStart, NextStart};
 pub use self::restrict::Restricted;
 pub use self::service::{Finish, Start, Stop};
 pub use self::survey::{Locate, ReadConfig, Survey, Surveyed, SurveyedNode};
@@ -85,6 +92,7 @@ tasks! {
     Validate() -> Vec<Validation>;
     Stop() -> ();
     Start() -> ();
+    CheckNextStart() -> NextStart;
     Finish() -> BTreeSet<PathBuf>;
 }
 

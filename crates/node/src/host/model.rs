@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::account::Account;
 use super::archive::Archive;
 use super::environment;
+use super::old_release::OldRelease;
 use crate::kafka::variables::Variables;
 
 /// The directory of the units and drop-ins that take precedence over those of packages.
@@ -21,7 +22,7 @@ pub(super) const UNITS: &str = "/etc/systemd/system";
 /// The name of the drop-in that changes a broker's command. The last name in the alphabet applies.
 pub(super) const DROP_IN: &str = "zz-kraft.conf";
 /// The start of the path of a node's variables. Root reads them, and Kafka's user may own `/etc/kafka`.
-pub(super) const VARIABLES_PREFIX: &str = "/etc/default/kafka-node-";
+pub const VARIABLES_PREFIX: &str = "/etc/default/kafka-node-";
 /// The directory with the program of kraft-bridge controllers.
 pub(super) const BRIDGE_HOME: &str = "/opt/kraft-bridge";
 
@@ -64,6 +65,9 @@ pub struct Broker {
     pub(super) file_limit: u64,
     /// The file to which a script redirected stdout, and whether it appends.
     pub(super) output: Option<(PathBuf, bool)>,
+    /// `None` if its location is unknown, and in a plan of version 0.3.0.
+    #[serde(default)]
+    pub(super) release: Option<OldRelease>,
 }
 
 /// The service of a broker.
@@ -76,6 +80,12 @@ pub struct Unit {
     pub has_drop_in: bool,
     /// The effects of a drop-in that the operator must review.
     pub doubts: Vec<String>,
+    /// The commands that it runs besides Kafka, each as its directive and the absolute paths among its words.
+    #[serde(default)]
+    pub kept_commands: Vec<String>,
+    /// The restrictions of its process, which a controller gets too.
+    #[serde(default)]
+    pub(super) sandbox: Vec<(String, String)>,
     /// The values of `ExecStart` in its own files.
     pub(super) commands: Vec<String>,
     /// The variables that it sets itself.
@@ -187,6 +197,20 @@ impl Broker {
         let is_removed = |option: &&String| option.starts_with("-X") && !kept.contains(option);
         self.options.iter().filter(is_removed).cloned().collect()
     }
+
+    /// Returns true if it logs to its release, so that another release logs to another directory.
+    pub fn logs_to_release(&self) -> bool {
+        self.release.as_ref().is_some_and(OldRelease::has_logs)
+    }
+}
+
+impl Unit {
+    /// Returns true if its process can write only the paths that it lists.
+    pub(super) fn is_read_only(&self) -> bool {
+        self.sandbox
+            .iter()
+            .any(|(key, value)| key == "ProtectSystem" && value == "strict")
+    }
 }
 
 impl Definition {
@@ -208,19 +232,16 @@ impl Definition {
 
     /// Returns the path of one of the node's own files.
     pub(super) fn path(&self, suffix: &str) -> PathBuf {
-        format!("/etc/kafka/node-{}{suffix}", self.id).into()
+        node_file(self.id, suffix)
     }
 
     pub(super) fn environment_file(&self) -> PathBuf {
         format!("{VARIABLES_PREFIX}{}", self.id).into()
     }
 
-    /// Returns the path of a controller's copy of a file. A broker must not choose where root writes.
+    /// Returns the path of the node's copy of a file.
     pub(super) fn copy_of(&self, path: &Path) -> PathBuf {
-        let names = path
-            .components()
-            .filter(|part| matches!(part, Component::Normal(_)));
-        self.path(".d").join(PathBuf::from_iter(names))
+        copy_of(self.id, path)
     }
 
     /// Returns true unless the node is a controller on a host without its broker.
@@ -238,6 +259,16 @@ impl Definition {
         }
     }
 
+    /// Returns the file that receives stdout, and whether the node appends to it.
+    pub(super) fn output(&self) -> Option<(PathBuf, bool)> {
+        let (path, appends) = self
+            .broker
+            .output
+            .clone()
+            .filter(|_| self.controller().is_none())?;
+        Some((self.moved(&path).unwrap_or(path), appends))
+    }
+
     /// Returns the paths of all copies.
     pub(super) fn copies(&self) -> impl Iterator<Item = PathBuf> {
         let originals = self
@@ -246,7 +277,7 @@ impl Definition {
         originals.into_iter().flatten().map(|path| self.copy_of(path))
     }
 
-    /// Returns the directory for a controller's application logs.
+    /// Returns the directory for the application logs of a controller, or of a broker that logged to its release.
     pub(super) fn logs(&self) -> PathBuf {
         Path::new("/var/log").join(self.unit.trim_end_matches(".service"))
     }
@@ -256,6 +287,18 @@ impl Definition {
         let all = |controller: &Controller| [&controller.directories[..], &[self.logs()]].concat();
         self.controller().map(all).unwrap_or_default()
     }
+}
+
+fn node_file(node: NodeId, suffix: &str) -> PathBuf {
+    format!("/etc/kafka/node-{node}{suffix}").into()
+}
+
+/// Returns the path of a node's copy of a file. A broker must not choose where root writes.
+pub(super) fn copy_of(node: NodeId, path: &Path) -> PathBuf {
+    let names = path
+        .components()
+        .filter(|part| matches!(part, Component::Normal(_)));
+    node_file(node, ".d").join(PathBuf::from_iter(names))
 }
 
 /// Returns the path of a unit's drop-in.

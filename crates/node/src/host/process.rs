@@ -39,6 +39,11 @@ impl Process {
         Ok(names.iter().filter_map(|name| read(name.parse().ok()?)).collect())
     }
 
+    /// Returns true if `pam_systemd` has put the process into a login session.
+    pub(super) fn is_in_session(&self) -> bool {
+        read_text(self.pid, "cgroup").is_ok_and(|groups| groups.contains("/session-"))
+    }
+
     pub(super) fn is_zookeeper(&self) -> bool {
         self.cmdline.contains("\0org.apache.zookeeper.server.")
     }

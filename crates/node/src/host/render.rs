@@ -11,7 +11,8 @@ use kraft_bridge_protocol::text::shell_quoted;
 use super::archive::START_SCRIPT;
 use super::environment;
 use super::ledger::{File, Kind};
-use super::model::{BRIDGE_HOME, Broker, DROP_IN, Definition, Role, Software, UNITS, drop_in};
+use super::model::{BRIDGE_HOME, DROP_IN, Definition, Role, Software, UNITS, drop_in};
+use super::unit::SANDBOX;
 use crate::kafka::variables::Variables;
 
 pub(super) const HOLD_DROP_IN: &str = "zzz-kraft-stopped.conf";
@@ -25,6 +26,7 @@ pub(super) fn variables(definition: &Definition, java: &Path, is_newer_java: boo
         None => environment::of_broker(&definition.broker),
         Some(controller) => environment::of_controller(definition, controller),
     };
+    definition.detach(&mut variables);
     if is_newer_java {
         environment::modernize(&mut variables);
     }
@@ -134,8 +136,9 @@ pub(super) fn wants(unit: &str, zookeeper: &BTreeSet<String>) -> File {
 }
 
 /// Wraps a broker's command in a shell if it must read its `variables` or redirect its output as Kafka's user.
-fn with_shell(broker: &Broker, command: &[String], variables: Option<&Path>) -> Vec<String> {
-    if variables.is_none() && broker.output.is_none() {
+fn with_shell(definition: &Definition, command: &[String], variables: Option<&Path>) -> Vec<String> {
+    let output = definition.output();
+    if variables.is_none() && output.is_none() {
         return command.to_vec();
     }
     let mut script = String::new();
@@ -144,7 +147,7 @@ fn with_shell(broker: &Broker, command: &[String], variables: Option<&Path>) -> 
     }
     script += &format!("exec {}", command.iter().map(|word| shell_quoted(word)).join(" "));
     // With `StandardOutput=`, root would open a path that Kafka's user controls.
-    if let Some((file, appends)) = &broker.output {
+    if let Some((file, appends)) = &output {
         let redirection = if *appends { ">>" } else { ">" };
         script += &format!(" {redirection}{} 2>&1", quoted(file));
     }
@@ -170,10 +173,16 @@ fn command_drop_in(
         text += &format!("EnvironmentFile={}\n", variables.display());
     }
     text += "ExecStart=\n";
-    let command = with_shell(broker, command, has_root_commands.then_some(&variables));
+    let command = with_shell(definition, command, has_root_commands.then_some(&variables));
     text += &exec_start(&command)?;
     for (key, value) in &broker.unit.directives {
         text += &directive(key, value)?;
+    }
+    if definition.works_in_old_release() {
+        text += &working_directory(definition)?;
+    }
+    if let Some(logs) = definition.moved_logs().filter(|_| broker.unit.is_read_only()) {
+        text += &directive("ReadWritePaths", &logs.to_string_lossy())?;
     }
     Ok(File::new(
         drop_in(&definition.unit, DROP_IN),
@@ -187,20 +196,56 @@ fn controller_unit(definition: &Definition, command: &[String], variables: &Path
     let text = format!(
         "[Unit]\nDescription=Apache Kafka KRaft controller {}\nWants=network-online.target\nAfter=network-online.target\n\n\
          [Service]\n{}{}{}EnvironmentFile={}\n{}SuccessExitStatus=143\nRestart=on-failure\nRestartSec=5\nLimitNOFILE={}\n\
-         NoNewPrivileges=yes\n\n[Install]\nWantedBy=multi-user.target\n",
+         NoNewPrivileges=yes\n{}\n[Install]\nWantedBy=multi-user.target\n",
         definition.id,
         directive("User", &broker.account.user)?,
         directive("Group", &broker.account.group)?,
-        directive("WorkingDirectory", &definition.directory().to_string_lossy())?,
+        working_directory(definition)?,
         variables.display(),
         exec_start(command)?,
-        broker.file_limit
+        broker.file_limit,
+        controller_sandbox(definition)?
     );
     Ok(File::new(
         Path::new(UNITS).join(&definition.unit),
         text,
         Kind::Public,
     ))
+}
+
+/// Returns the directives that restrict a controller like its broker.
+fn controller_sandbox(definition: &Definition) -> anyhow::Result<String> {
+    let unit = &definition.broker.unit;
+    let mut text = String::new();
+    // A broker on another host must not choose any other directive.
+    for (key, value) in unit
+        .sandbox
+        .iter()
+        .filter(|(key, _)| SANDBOX.iter().any(|(known, _)| known == key))
+    {
+        text += &directive(key, value)?;
+    }
+    if unit.is_read_only() {
+        // The JVM unpacks the native libraries of the codecs to /tmp.
+        text += "PrivateTmp=yes\n";
+        for path in definition.directories() {
+            text += &directive("ReadWritePaths", &double_quoted(&path.to_string_lossy()))?;
+        }
+    }
+    Ok(text)
+}
+
+fn working_directory(definition: &Definition) -> anyhow::Result<String> {
+    // With the prefix, the unit also starts once the directory has been deleted.
+    let prefix = if definition.works_in_old_release() {
+        "-"
+    } else {
+        ""
+    };
+    directive(
+        "WorkingDirectory",
+        &format!("{prefix}{}", definition.directory().display()),
+    )
 }
 
 /// Returns a file that systemd and a shell read alike.

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::environment::{self, is_for_controller};
-use super::model::Broker;
+use super::model::{Broker, Unit};
 use crate::kafka::Settings;
 use crate::kafka::allowed::{is_plain_option, is_reserved_variable};
 use crate::kafka::references::{ValueSource, references};
@@ -59,6 +59,10 @@ impl Broker {
             runtime: self.runtime.clone(),
             start_script: self.start_script.clone(),
             file_limit: self.file_limit,
+            unit: Unit {
+                sandbox: self.unit.sandbox.clone(),
+                ..Unit::default()
+            },
             ..Broker::default()
         };
         Restricted {

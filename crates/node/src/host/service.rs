@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_files::atomic_file::{Access, FileError, if_exists};
 use kraft_bridge_protocol::properties;
 use serde::{Deserialize, Serialize};
 
@@ -14,10 +14,15 @@ use super::ledger::{File, Ledger};
 use super::model::{BRIDGE_HOME, Definition, Role, Software, UNITS, drop_in};
 use super::process::Process;
 use super::render::{HOLD_DROP_IN, ZOOKEEPER_DROP_IN};
+use super::superseded::{self, Mark};
 use super::survey::own_config;
 use super::systemctl::{Properties, systemctl};
 use super::{dependencies, environment, java, render, unit};
+use crate::kafka::references::absolute_paths;
 use crate::kafka::variables::Variables;
+
+/// The mode of a broker's new log directory. Kafka's scripts create theirs with it, and log shippers rely on that.
+const LOGS_MODE: u32 = 0o755;
 
 /// Shuts a node down cleanly, and keeps it stopped until [`Start`].
 #[derive(Serialize, Deserialize)]
@@ -54,6 +59,10 @@ pub(super) struct Resolved {
     pub(super) command: Vec<String>,
     /// Empty if the operator's own unit runs it.
     pub(super) files: Vec<File>,
+    /// The marks for the operator's files that the node no longer reads.
+    pub(super) marks: Vec<Mark>,
+    /// The commands and the files with variables that a kept unit still has.
+    directives: Vec<String>,
 }
 
 impl Resolved {
@@ -83,7 +92,15 @@ impl Resolved {
             || variables != generated
             || !has_own_command
             || !is_original(definition)?;
+        let (mut marks, mut directives) = (Vec::new(), Vec::new());
+        if needs_own_files && definition.controller().is_none() {
+            marks = superseded::marks(definition, &shown, &variables)?;
+            directives = unit::kept_commands(&shown);
+            // With the prefix `-`, the file is optional, and its name does not count as a path.
+            directives.extend(unit::values(&shown, &["EnvironmentFile"]));
+        }
         if needs_own_files {
+            files.extend(definition.missing_copies(&variables)?);
             let has_root_commands = definition.controller().is_none() && unit::has_root_commands(&shown);
             let own_files = render::files(definition, &command, &variables, has_root_commands)?;
             files.extend(own_files);
@@ -94,7 +111,14 @@ impl Resolved {
             generated,
             command,
             files,
+            marks,
+            directives,
         })
+    }
+
+    /// Returns the paths that still depend on the old release.
+    pub(super) fn paths_in_old_release(&self, definition: &Definition) -> anyhow::Result<BTreeSet<PathBuf>> {
+        definition.paths_in_old_release(&self.variables, self.directives.clone())
     }
 }
 
@@ -157,12 +181,43 @@ impl Start {
         let definition = &self.0.confirmed()?;
         let unit = definition.unit.as_str();
         let mut ledger = Ledger::lock()?;
-        let Resolved { files, generated, .. } = Resolved::new(definition, &ledger)?;
+        let Resolved {
+            files,
+            generated,
+            variables,
+            marks,
+            ..
+        } = Resolved::new(definition, &ledger)?;
         ledger.add_variables(unit, generated);
         ledger.write_all(definition, &files)?;
+        if let Some(logs) = definition.moved_logs() {
+            ledger.create_directory(
+                &logs,
+                Access::of(&definition.broker.account.require()?, LOGS_MODE),
+            )?;
+        }
+        // The old release reads its own Log4j and JAAS files again.
+        if matches!(definition.software, Software::Old) && !definition.broker.unit.has_drop_in {
+            ledger.unmark(unit)?;
+        }
+        ledger.mark(unit, &marks)?;
         let hold = drop_in(unit, HOLD_DROP_IN);
         let mut kept = BTreeSet::from_iter(files.into_iter().map(|file| file.path));
         kept.extend(definition.copies());
+        // The copies from the old release can also be those of an earlier plan.
+        let copies = definition.path(".d");
+        if variables
+            .values()
+            .flat_map(|value| absolute_paths(value))
+            .any(|path| path.starts_with(&copies))
+        {
+            kept.extend(
+                ledger
+                    .files(unit)
+                    .into_iter()
+                    .filter(|path| path.starts_with(&copies)),
+            );
+        }
         kept.extend([hold.clone(), drop_in(unit, ZOOKEEPER_DROP_IN)]);
         for path in ledger.files(unit).difference(&kept) {
             ledger.restore(unit, path)?;
@@ -198,10 +253,13 @@ impl Finish {
             for path in ledger.files(unit) {
                 ledger.restore(unit, &path)?;
             }
+            ledger.unmark(unit)?;
         }
         systemctl(&["daemon-reload"])?;
         self.remove_unused_software(&mut ledger)?;
         let mut paths = ledger.files(unit);
+        paths.extend(ledger.marked(unit));
+        paths.retain(|path| path.exists());
         for home in ledger.software.keys() {
             if ledger.refers_to(Some(unit), home) {
                 paths.insert(home.clone());

@@ -21,6 +21,7 @@ use super::account::Account;
 use super::class_path::{ClassPath, expand, has_class};
 use super::ledger::Ledger;
 use super::model::{Broker, Content, DROP_IN, KnownController, drop_in};
+use super::old_release::OldRelease;
 use super::process::{Process, listening_ports};
 use super::{environment, systemctl};
 use crate::kafka::classes::required_classes;
@@ -185,9 +186,14 @@ impl Process {
             _ if !process.is_java() => return Ok(None),
             _ => self.broker(process, unit, &shown, &settings)?,
         };
+        let id = id.context("it has no broker id yet")?;
+        // The operator now edits the copies, and may have deleted the old release.
+        for (path, copy) in broker.release.iter().flat_map(|release| release.copies(id)) {
+            files.extend(self.read(&copy).map(|content| (path.clone(), content)));
+        }
         self.copy_inputs(&broker, &settings, &mut files)?;
         Ok(Some(SurveyedNode {
-            id: id.context("it has no broker id yet")?,
+            id,
             is_broker: file.non_empty("process.roles") != Some("controller"),
             cluster_id: identity.and_then(|stored| stored.cluster_id),
             pid: self.pid,
@@ -235,6 +241,11 @@ impl Process {
     /// Returns the unit that runs only this broker. A process that was started by hand is in that of cron or sshd.
     fn own_unit(&self, all: &[Process]) -> anyhow::Result<(&str, systemctl::Properties)> {
         let fix = "give it a systemd service of its own, or use --broker-config and hooks";
+        ensure!(
+            !self.is_in_session(),
+            "it runs in a login session, so systemd cannot stop it. If a service starts it with `su`, pam_systemd has \
+             moved it there: replace `su` with `runuser -u USER --`, and restart the service. Otherwise, {fix}"
+        );
         let unit = self
             .unit
             .as_ref()
@@ -314,19 +325,22 @@ impl Process {
         };
         Ok(Broker {
             unit: super::unit::describe(unit, shown, &broker, self.umask()),
+            release: OldRelease::of(&broker),
             ..broker
         })
     }
 
-    /// Returns the classes that the settings require, and the words of the JAAS file that can be class names.
+    /// Returns the classes that the settings require, and the words of the JAAS and Log4j files that can be class names.
     fn named_classes(&self, settings: &Settings, options: &[String]) -> Vec<String> {
         let mut classes = Vec::from_iter(required_classes(settings).into_iter().map(|(_, class, _)| class));
-        let jaas = option(&options.join(" "), environment::JAAS)
-            .and_then(|path| self.read(path.as_ref()).ok())
-            .unwrap_or_default();
-        let jaas = String::from_utf8_lossy(&jaas);
-        let dotted = jaas.split_whitespace().filter(|word| word.contains('.'));
-        classes.extend(dotted.map(str::to_owned));
+        let jaas = option(&options.join(" "), environment::JAAS).map(PathBuf::from);
+        for path in jaas.into_iter().chain(environment::log4j_file(options)) {
+            let content = self.read(&path).unwrap_or_default();
+            let text = String::from_utf8_lossy(&content);
+            let words =
+                text.split(|character: char| !character.is_alphanumeric() && !"._$".contains(character));
+            classes.extend(words.filter(|word| word.contains('.')).map(str::to_owned));
+        }
         classes
     }
 
@@ -361,11 +375,17 @@ impl Process {
 
 /// Reads the file that a broker ran with before the migration, with its permissions and its overrides.
 pub(super) fn own_config(broker: &Broker) -> anyhow::Result<Vec<u8>> {
+    let content = read_as_broker(broker, &broker.config)?;
+    Ok(with_overrides(content, &broker.overrides))
+}
+
+/// Reads a regular file with the permissions of a broker's user.
+pub(super) fn read_as_broker(broker: &Broker, path: &Path) -> anyhow::Result<Vec<u8>> {
     let user = broker.account.require()?;
     // Kafka's user may have replaced the file with a link to one that only root can read.
     let _as_kafka = user.act()?;
-    let content = open_handle(CWD, &broker.config, OFlags::empty())
+    let content = open_handle(CWD, path, OFlags::empty())
         .and_then(|handle| read_regular(&handle, FILE_BYTES_MAX))
-        .map_err(FileError::at(&broker.config, "read"))?;
-    Ok(with_overrides(content, &broker.overrides))
+        .map_err(FileError::at(path, "read"))?;
+    Ok(content)
 }

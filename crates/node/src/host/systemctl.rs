@@ -71,15 +71,20 @@ impl Properties {
         let groups = words.chunk_by(|_, next| next.starts_with('-') || !next.contains('='));
         let mut variables = assignments(groups.map(|group| group.join(" ")));
 
+        for text in self.environment_files().flat_map(fs::read_to_string) {
+            variables.extend(parse_environment_file(&text));
+        }
+        variables
+    }
+
+    /// Returns the operator's files with variables.
+    pub(super) fn environment_files(&self) -> impl Iterator<Item = PathBuf> {
         let entries = self.all("EnvironmentFiles").chain(self.all("EnvironmentFile"));
         // An entry has the form `PATH (ignore_errors=no)`.
         let files = entries.filter_map(|entry| Some(entry.rsplit_once(" (")?.0));
-        for path in files.filter(|path| !path.starts_with(VARIABLES_PREFIX)) {
-            if let Ok(text) = fs::read_to_string(path) {
-                variables.extend(parse_environment_file(&text));
-            }
-        }
-        variables
+        files
+            .filter(|path| !path.starts_with(VARIABLES_PREFIX))
+            .map(PathBuf::from)
     }
 }
 

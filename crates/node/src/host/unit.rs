@@ -1,15 +1,19 @@
 //! Compares a broker's unit with its process.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::list_names;
+use kraft_bridge_files::handle::{OFlags, open_handle};
+use rustix::fs::CWD;
 
 use super::dependencies::waits_for_zookeeper;
 use super::model::{Broker, DROP_IN, UNITS, Unit, drop_in};
 use super::systemctl::Properties;
+use crate::kafka::references::absolute_paths;
 use crate::kafka::variables::Variables;
+use crate::task::process::read_regular;
 
 /// Parts of a command that starts Kafka without a script of the operator.
 const STANDARD_COMMANDS: [&str; 2] = ["kafka-server-start", "kafka.Kafka"];
@@ -22,8 +26,66 @@ const KEPT_COMMANDS: [&str; 5] = [
     "ExecStopPost",
 ];
 
+/// The restrictions that a controller takes from its broker, each with the value that means none.
+#[rustfmt::skip]
+pub(super) const SANDBOX: [(&str, &str); 16] = [
+    ("LockPersonality", "no"), ("MemoryHigh", "infinity"), ("MemoryMax", "infinity"), ("PrivateDevices", "no"),
+    ("PrivateTmp", "no"), ("ProtectClock", "no"), ("ProtectControlGroups", "no"), ("ProtectHome", "no"),
+    ("ProtectHostname", "no"), ("ProtectKernelLogs", "no"), ("ProtectKernelModules", "no"), ("ProtectKernelTunables", "no"),
+    ("ProtectSystem", "no"), ("RestrictRealtime", "no"), ("RestrictSUIDSGID", "no"), ("UMask", "0022"),
+];
+/// The size of the largest script that is read.
+const SCRIPT_BYTES_MAX: u64 = 1 << 20;
+
+/// A script that a unit runs.
+pub(super) struct Script {
+    pub(super) path: PathBuf,
+    text: String,
+}
+
+impl Script {
+    /// Reads a script; `None` if the file is missing or of another kind.
+    pub(super) fn read(path: &Path) -> Option<Script> {
+        let handle = open_handle(CWD, path, OFlags::empty()).ok()?;
+        let text = String::from_utf8(read_regular(&handle, SCRIPT_BYTES_MAX).ok()?).ok()?;
+        let is_script = text.starts_with("#!") || path.extension().is_some_and(|ending| ending == "sh");
+        is_script.then(|| Script {
+            path: path.to_owned(),
+            text,
+        })
+    }
+
+    /// Returns the scripts that a command names.
+    fn of(command: &str) -> impl Iterator<Item = Script> {
+        absolute_paths(without_prefixes(command)).filter_map(Script::read)
+    }
+
+    pub(super) fn is_shell(&self) -> bool {
+        let first = self.text.lines().next().unwrap_or_default();
+        first.starts_with("#!") && first.split_whitespace().any(|word| word.ends_with("sh"))
+    }
+
+    /// Returns the files that it includes by their absolute paths.
+    pub(super) fn sourced_files(&self) -> impl Iterator<Item = PathBuf> {
+        let pairs = self
+            .code()
+            .flat_map(|line| line.split_whitespace().tuple_windows());
+        pairs
+            .filter(|(command, _)| [".", "source"].contains(command))
+            .flat_map(|(_, file)| absolute_paths(file).map(Path::to_owned))
+    }
+
+    /// Returns the lines that are not comments.
+    fn code(&self) -> impl Iterator<Item = &str> {
+        self.text
+            .lines()
+            .filter(|line| !line.trim_start().starts_with('#'))
+    }
+}
+
 pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: Option<String>) -> Unit {
     let has_drop_in = drop_in(name, DROP_IN).exists();
+    let sandbox = sandbox(shown, umask.as_deref());
     let directives = lacking_directives(shown, broker, umask, has_drop_in);
     let mut unit = Unit {
         edited_variables: None,
@@ -33,6 +95,8 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
         commands: values(shown, &["ExecStart"]),
         directives,
         doubts: Vec::new(),
+        kept_commands: Vec::new(),
+        sandbox,
     };
     let others = values(shown, &KEPT_COMMANDS);
     if !others.is_empty() && values(shown, &["User"]).is_empty() {
@@ -41,17 +105,90 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
             .push(("PermissionsStartOnly".to_owned(), "yes".to_owned()));
     }
     if !is_standard(shown.get("ExecStart"), &unit.variables) {
-        unit.doubts.push(
-            "the script in ExecStart will no longer run, and only its variables, user, directory, umask and file limit \
-             are kept"
-                .to_owned(),
-        );
+        let script = start_script(&unit).map_or("the script in ExecStart".to_owned(), |script| {
+            script.path.display().to_string()
+        });
+        unit.doubts.push(format!(
+            "{script} will no longer run, and only its variables, user, directory, umask and file limit are kept"
+        ));
     }
-    if has_remaining_dependency(name, &others) {
-        unit.doubts
-            .push("one of its commands or links names ZooKeeper, and will remain".to_owned());
+    for key in KEPT_COMMANDS {
+        for command in values(shown, &[key]) {
+            // A drop-in resets the directive with an empty value, and the migration removes a wait for port 2181.
+            if command.is_empty() || (key == "ExecStartPre" && waits_for_zookeeper(&command)) {
+                continue;
+            }
+            let name = format!("{key}={}", shown_words(&command));
+            // systemd runs it only on request.
+            let reason = doubt(&command, &broker.config).filter(|_| key != "ExecReload");
+            unit.doubts
+                .extend(reason.map(|reason| format!("{name} will still run, and {reason}")));
+            unit.kept_commands.push(name);
+        }
     }
+    let links = ["requires", "wants"]
+        .into_iter()
+        .flat_map(|kind| list_names(format!("{UNITS}/{name}.{kind}").as_ref()));
+    let links = links.flatten().filter(|link| names_zookeeper(link));
+    unit.doubts
+        .extend(links.map(|link| format!("its link to {link} will remain")));
     unit
+}
+
+/// Returns the script of the operator that started Kafka; `None` if the unit did that directly.
+pub(super) fn start_script(unit: &Unit) -> Option<Script> {
+    let command = unit.commands.last()?;
+    Script::of(command)
+        .next()
+        .filter(|_| !is_standard(command, &unit.variables))
+}
+
+/// Returns the values of the commands that a drop-in keeps.
+pub(super) fn kept_commands(shown: &Properties) -> Vec<String> {
+    let commands = values(shown, &KEPT_COMMANDS);
+    commands
+        .iter()
+        .map(|command| without_prefixes(command).to_owned())
+        .collect()
+}
+
+/// Returns the reason why a kept command, or a script that it names, may not work after the migration.
+fn doubt(command: &str, config: &Path) -> Option<String> {
+    let scripts = Vec::from_iter(Script::of(command));
+    let lines = Vec::from_iter(scripts.iter().flat_map(Script::code).chain([command]));
+    let file = config.file_name()?.to_string_lossy();
+    if lines.iter().any(|line| line.contains(&*file)) {
+        return Some(format!("names {file}, which Kafka will no longer read"));
+    }
+    let needs_zookeeper = lines
+        .iter()
+        .any(|line| names_zookeeper(line) || waits_for_zookeeper(line));
+    needs_zookeeper.then(|| "names ZooKeeper or its port".to_owned())
+}
+
+/// Returns the program of a command and its absolute paths. Any other argument can be a secret.
+fn shown_words(command: &str) -> String {
+    let mut words = without_prefixes(command)
+        .split_whitespace()
+        .map(|word| word.trim_matches(['"', '\'']));
+    let program = words.next();
+    program
+        .into_iter()
+        .chain(words.filter(|word| word.starts_with('/')))
+        .join(" ")
+}
+
+fn without_prefixes(command: &str) -> &str {
+    command.trim_start_matches(['-', '@', ':', '+', '!'])
+}
+
+/// Returns the restrictions that a unit sets. A script may have changed the `umask` of its process.
+fn sandbox(shown: &Properties, umask: Option<&str>) -> Vec<(String, String)> {
+    let values = SANDBOX.into_iter().filter_map(|(key, none)| {
+        let value = umask.filter(|_| key == "UMask").unwrap_or(shown.get(key));
+        (!value.is_empty() && value != none).then(|| (key.to_owned(), value.to_owned()))
+    });
+    values.collect()
 }
 
 /// Returns true if a `command`, in which `$NAME` and `${NAME}` refer to `variables`, starts Kafka directly.
@@ -128,18 +265,6 @@ pub(super) fn has_root_commands(shown: &Properties) -> bool {
         .any(|command| runs_all_as_root || is_privileged(command))
 }
 
-/// Returns true if a unit names ZooKeeper in a link or a command that the migration does not remove.
-fn has_remaining_dependency(name: &str, commands: &[String]) -> bool {
-    let links = ["requires", "wants"]
-        .into_iter()
-        .flat_map(|kind| list_names(format!("{UNITS}/{name}.{kind}").as_ref()));
-    let kept = commands.iter().filter(|command| !waits_for_zookeeper(command));
-    links
-        .flatten()
-        .chain(kept.cloned())
-        .any(|text| names_zookeeper(&text))
-}
-
 fn names_zookeeper(text: &str) -> bool {
     text.to_lowercase()
         .split(|character: char| !character.is_alphanumeric())
@@ -149,6 +274,32 @@ fn names_zookeeper(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn script_of_a_kept_command_is_searched_without_its_comments() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("prepare");
+        for (code, expected) in [
+            (
+                "until nc -z localhost 2181; do sleep 1; done",
+                Some("names ZooKeeper or its port"),
+            ),
+            (
+                "sed -i s/@IP@/$IP/ $CONF/server.properties",
+                Some("names server.properties, which Kafka will no longer read"),
+            ),
+            ("# Runs after ZooKeeper.\nmkdir -p /run/kafka", None),
+        ] {
+            fs::write(&path, format!("#!/bin/sh\n{code}\n")).unwrap();
+            let command = format!("-{} --token made-up", path.display());
+
+            assert_eq!(
+                doubt(&command, "/k/server.properties".as_ref()).as_deref(),
+                expected
+            );
+            assert_eq!(shown_words(&command), path.display().to_string());
+        }
+    }
 
     #[test]
     fn start_command_can_be_in_the_variables_that_it_refers_to() {

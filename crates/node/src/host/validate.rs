@@ -8,6 +8,7 @@ use std::process::Command;
 
 use anyhow::{Context, bail};
 use itertools::Itertools;
+use kraft_bridge_files::user::nearest_existing;
 use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
@@ -27,7 +28,12 @@ pub struct Validate {
 
 impl Validate {
     pub(super) fn run(self) -> anyhow::Result<Vec<Validation>> {
-        let definition = &self.definition.confirmed()?;
+        let mut definition = self.definition.confirmed()?;
+        // Only a start copies the files in the old release.
+        if !definition.path(".d").exists() {
+            definition.broker.release = None;
+        }
+        let definition = &definition;
         let Resolved { java, variables, .. } = Resolved::new(definition, &Ledger::read()?)?;
         let user = definition.broker.account.require()?;
         let files = Vec::from_iter(self.files.iter().map(|file| file.0.as_slice()));
@@ -54,7 +60,7 @@ impl Validate {
             .args(["-cp", &class_path, CLASS_NAME])
             .env_clear()
             .envs(passed)
-            .current_dir(definition.directory())
+            .current_dir(nearest_existing(definition.directory()))
             .uid(user.uid)
             .gid(user.gid)
             .stdin(input)

@@ -65,6 +65,30 @@ pub struct Jvm {
     pub(crate) options: Vec<String>,
     /// The files that it logs to, other than stdout and stderr.
     pub log_files: BTreeSet<PathBuf>,
+    /// The use of its `server.log`; `None` if it has none.
+    #[serde(default)]
+    pub(crate) server_log: Option<LogUse>,
+}
+
+/// The use of an open log file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum LogUse {
+    /// The process has written nothing to it.
+    Unwritten,
+    /// The process has written to it, but perhaps only warnings, which a start need not have.
+    Written,
+    /// The process has written to it, and it ends with lines of level INFO.
+    Info,
+}
+
+/// The differences between two processes of a node that the operator has caused or was told about.
+#[derive(Debug, Default)]
+pub struct ExpectedChanges {
+    /// The options that the operator has removed from the node's service.
+    pub removed_options: Vec<String>,
+    /// True if the log files move out of the old release, or back into it.
+    pub moves_logs: bool,
 }
 
 /// Parses a size such as `6G`.
@@ -112,9 +136,14 @@ impl Jvm {
         findings
     }
 
-    /// Drops the options that the next process is not expected to have.
-    pub fn forget(&mut self, options: &[String]) {
-        self.options.retain(|option| !options.contains(option));
+    /// Drops what the next process is not expected to have.
+    pub fn forget(&mut self, changes: &ExpectedChanges) {
+        self.options
+            .retain(|option| !changes.removed_options.contains(option));
+        if changes.moves_logs {
+            let names = self.log_files.iter().filter_map(|path| path.file_name());
+            self.log_files = names.map(PathBuf::from).collect();
+        }
     }
 
     fn last(&self, prefixes: &[&str]) -> Option<&str> {
@@ -201,7 +230,12 @@ impl Jvm {
             }
             return Some((Severity::Blocker, problem));
         }
-        let moved = lost(&|old, new| has_same_name(old, new) && old.parent() == new.parent())?;
+        if (self.server_log, next.server_log) == (Some(LogUse::Info), Some(LogUse::Unwritten)) {
+            let problem = "the process has written nothing to its server.log; its output may name a missing class of its Log4j file";
+            return Some((Severity::Blocker, problem.to_owned()));
+        }
+        let moved =
+            lost(&|old, new| has_same_name(old, new) && (old.is_relative() || old.parent() == new.parent()))?;
         let is_default = self
             .last(&[LOG_DIR])
             .is_some_and(|path| path.ends_with(LOG_DIR_DEFAULT));
@@ -268,6 +302,30 @@ mod tests {
             .iter()
             .map(|it| format!("{:?} {}", it.severity, it.key().unwrap()))
             .join(", ")
+    }
+
+    #[test]
+    fn server_log_must_be_written_if_it_had_info_lines() {
+        let jvm = |path: &str, server_log| Jvm {
+            log_files: [path.into()].into(),
+            server_log: Some(server_log),
+            ..Jvm::default()
+        };
+        for (before, after, expected) in [
+            (LogUse::Info, LogUse::Unwritten, 1),
+            (LogUse::Info, LogUse::Written, 0),
+            (LogUse::Written, LogUse::Unwritten, 0),
+        ] {
+            let mut old = jvm("/old/logs/server.log", before);
+            old.forget(&ExpectedChanges {
+                moves_logs: true,
+                ..ExpectedChanges::default()
+            });
+
+            let findings = old.compare(&jvm("/var/log/server.log", after), NodeId(1), true);
+
+            assert_eq!(findings.len(), expected, "{before:?}, then {after:?}");
+        }
     }
 
     #[test]

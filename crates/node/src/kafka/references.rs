@@ -116,17 +116,23 @@ pub fn stores(settings: &Settings) -> BTreeSet<PathBuf> {
 
 /// Returns the words that may be the absolute path of an input. They may also be parts of secrets.
 pub fn paths<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet<PathBuf> {
-    let words = texts.into_iter().flat_map(|text| text.split(SEPARATORS));
-    // In a URL, two slashes precede the host, which is empty for a file.
-    let paths = words.map(|word| Path::new(word.strip_prefix("//").unwrap_or(word)));
+    let paths = texts.into_iter().flat_map(|text| absolute_paths(text));
     let is_input = |path: &&Path| {
-        path.is_absolute()
-            && !["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it))
+        !["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it))
             && !path
                 .extension()
                 .is_some_and(|it| it == "log" || it == "hprof" || it == "jfr")
     };
     paths.filter(is_input).map(Path::to_owned).collect()
+}
+
+/// Returns the words of a text that may be absolute paths.
+pub fn absolute_paths(text: &str) -> impl Iterator<Item = &Path> {
+    // In a URL, two slashes precede the host, which is empty for a file.
+    let words = text
+        .split(SEPARATORS)
+        .map(|word| word.strip_prefix("//").unwrap_or(word));
+    words.map(Path::new).filter(|path| path.is_absolute())
 }
 
 /// Replaces each absolute path in a text for which `moved` returns another.

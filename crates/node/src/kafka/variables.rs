@@ -25,6 +25,8 @@ pub const RMI_HOST: &str = "-Djava.rmi.server.hostname=";
 pub const JMX_PORT: &str = "-Dcom.sun.management.jmxremote.port=";
 /// The variables from which the JVM itself reads options, such as agents.
 pub const READ_BY_JAVA: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+/// Prefixes of the options that name a Log4j file.
+pub const LOG4J_FILES: [&str; 2] = ["-Dlog4j.configuration", "-Dlog4j2.configuration"];
 const CONTROLLER_HEAP_MAX_GIB: u64 = 2;
 
 /// The variable of the options with each prefix. The first row that matches applies.
@@ -33,7 +35,7 @@ const PREFIXES: [(Option<&str>, &[&str]); 6] = [
     (None, &RELEASE_SPECIFIC),
     (Some(HEAP), &HEAP_OPTIONS),
     (Some(JMX), &["-Dcom.sun.management.", RMI_HOST]),
-    (Some(LOGGING), &["-Dlog4j.configuration", "-Dlog4j2.configuration"]),
+    (Some(LOGGING), &LOG4J_FILES),
     (Some(TUNING), &["-X", "-Djava.awt.headless="]),
     (Some(OPTIONS), &["-D", "-javaagent:", "-agentpath:", "-agentlib:", "--add-"]),
 ];

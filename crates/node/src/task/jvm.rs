@@ -1,12 +1,16 @@
 //! Reads the [`Jvm`] of a node from `/proc`.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::io::{Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::process::{read_kafka, read_text, user_of};
-use crate::kafka::jvm::Jvm;
+use crate::kafka::jvm::{Jvm, LogUse};
 use crate::kafka::process::field;
+
+/// The size of the end of a log that is searched for a line of level INFO.
+const TAIL_BYTES: u64 = 64 << 10;
 
 /// Reads the process `pid`; `None` if it does not run Apache Kafka.
 pub(crate) fn read(pid: u32) -> io::Result<Option<Jvm>> {
@@ -18,6 +22,7 @@ pub(crate) fn read(pid: u32) -> io::Result<Option<Jvm>> {
         file_limit: file_limit(pid)?,
         options: process.effective_options(),
         log_files: log_files(pid)?,
+        server_log: server_log(pid)?,
     }))
 }
 
@@ -44,4 +49,32 @@ pub(super) fn log_files(pid: u32) -> io::Result<BTreeSet<PathBuf>> {
         }
     }
     Ok(files)
+}
+
+/// Returns the use of the process's `server.log`. Log4j opens that file even if it cannot load the layout for it.
+fn server_log(pid: u32) -> io::Result<Option<LogUse>> {
+    for entry in fs::read_dir(format!("/proc/{pid}/fd"))? {
+        let entry = entry?;
+        let link = entry.path();
+        // The file may have been closed since it was listed.
+        if fs::read_link(&link).is_ok_and(|path| path.ends_with("server.log"))
+            && link.is_file()
+            && let Ok(info) = read_text(pid, &format!("fdinfo/{}", entry.file_name().display()))
+        {
+            // The position of a file that was opened for appending is 0 until the first write.
+            return Ok(Some(match field(&info, "pos:") {
+                Some("0") => LogUse::Unwritten,
+                _ if has_info_line(&link).unwrap_or(false) => LogUse::Info,
+                _ => LogUse::Written,
+            }));
+        }
+    }
+    Ok(None)
+}
+
+fn has_info_line(path: &Path) -> io::Result<bool> {
+    let (mut file, mut tail) = (fs::File::open(path)?, Vec::new());
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
+    file.take(TAIL_BYTES).read_to_end(&mut tail)?;
+    Ok(String::from_utf8_lossy(&tail).contains("INFO"))
 }

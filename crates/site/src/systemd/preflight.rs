@@ -8,7 +8,7 @@ use std::time::Duration;
 use itertools::Itertools;
 use kraft_bridge_config::log_dirs;
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_node::host::{Check, Readiness, Software};
+use kraft_bridge_node::host::{Check, Readiness, Software, VARIABLES_PREFIX};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{Escaped, short_list};
@@ -61,6 +61,10 @@ impl Fleet {
                 let problem = format!("{}: {doubt}", process.unit.name);
                 findings.push(Code::UnitNeedsReview.at(&remote.name, problem));
             }
+            for command in &process.unit.kept_commands {
+                let problem = format!("{} will still run {command}", process.unit.name);
+                findings.push(Code::UnitKeepsCommand.at(&remote.name, problem));
+            }
         }
         findings.extend(
             plan.manifest
@@ -72,6 +76,17 @@ impl Fleet {
         for (host, (node, ..), readiness) in checked {
             if let Ok((_, stop)) = self.place(plan, node) {
                 changes.add_node(&host, node, &stop.unit, &readiness);
+            }
+            findings.extend(old_release_needed(&host, &readiness.in_old_release));
+            for tool in &readiness.managed_by {
+                findings.push(Code::HostIsManaged.at(&host, format!("{tool} seems to manage the host")));
+            }
+            if let Some(path) = &readiness.moved_logs {
+                let problem = format!(
+                    "the application logs will move from the old release to {}",
+                    path.display()
+                );
+                findings.push(Code::LogsMoved.at(&host, problem));
             }
             if let Some(problem) = readiness.problem {
                 findings.push(Code::HostNotReady.at(&host, problem));
@@ -172,6 +187,15 @@ impl Fleet {
     }
 }
 
+/// Reports each of the `paths` that keep the old release on a host from being deleted.
+pub(super) fn old_release_needed(host: &str, paths: &BTreeSet<PathBuf>) -> impl Iterator<Item = Finding> {
+    let problem =
+        |path: &PathBuf| format!("Kafka needs {}, which depends on the old release", path.display());
+    paths
+        .iter()
+        .map(move |path| Code::OldReleaseNeeded.at(host, problem(path)))
+}
+
 /// Reports a log directory in `/tmp`, which Kafka's default and its sample file use.
 fn temporary_log_dir(plan: &Plan, broker: &Node) -> Option<Finding> {
     // The checks of the files report an invalid one.
@@ -188,6 +212,12 @@ impl HostChanges {
     /// Returns true if no host has a change.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Returns true if a node runs with its own files in place of the operator's.
+    pub fn has_node_files(&self) -> bool {
+        let mut paths = self.0.values().flat_map(|changes| &changes.paths);
+        paths.any(|path| path.to_string_lossy().starts_with(VARIABLES_PREFIX))
     }
 
     /// Describes a node's service, as in `in kafka.service as kafka`; `None` if its host has not reported it.

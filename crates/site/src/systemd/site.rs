@@ -5,14 +5,19 @@ use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Code, Severity};
-use kraft_bridge_node::host::{Content, Finish, Install, Readiness, Role, Software, Start, Validate};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_node::host::{
+    CheckNextStart, Content, Finish, Install, Readiness, Role, Software, Start, Stop, Validate,
+};
+use kraft_bridge_node::kafka::jvm::ExpectedChanges;
 use kraft_bridge_node::kafka::validation::Validation;
 use kraft_bridge_plan::{Node, Program};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_terminal::error_message;
 use parking_lot::Mutex;
 
+use super::preflight::old_release_needed;
 use super::{Fleet, HostChanges, open};
 use crate::files::{copy_of, read};
 use crate::hook::Hosts;
@@ -119,6 +124,38 @@ impl<'a> Systemd<'a> {
         remote.run(task, self.hosts.supervisor.timeout)
     }
 
+    fn check_next_start(&self, service: &Service<'_>, is_dry_run: bool) -> anyhow::Result<Vec<Finding>> {
+        let (plan, node) = (self.hosts.plan, service.node);
+        let (remote, Stop { unit, .. }) = self.fleet.place(plan, node)?;
+        let definition = self
+            .fleet
+            .definition(plan, node, service.program, service.stage)?;
+        let task = CheckNextStart {
+            definition: definition.into(),
+            is_dry_run,
+        };
+        let next = remote.run(task, self.hosts.supervisor.timeout)?;
+
+        let mut findings = Vec::from_iter(old_release_needed(&remote.name, &next.in_old_release));
+        if !next.lost.is_empty() {
+            let paths = short_list(next.lost.iter().map(|path| path.display()));
+            let outcome = if is_dry_run {
+                "a run restores that"
+            } else {
+                "this run has restored that"
+            };
+            let problem = format!("something has removed or overwritten {paths}; {outcome}");
+            findings.push(Code::NextStartDiffers.at(title(node), problem));
+        }
+        if let Some(command) = next.missing_command {
+            let finding = Code::NextStartDiffers.at(title(node), format!("{unit} would not run {command}"));
+            findings.push(finding.with_fix(format!(
+                "run `systemctl cat {unit}` on the host, and undo the last change of ExecStart. If it is intended, accept this blocker"
+            )));
+        }
+        Ok(findings)
+    }
+
     fn control_one(&self, verb: Verb, service: &Service<'_>) -> anyhow::Result<()> {
         let plan = self.hosts.plan;
         let node = service.node;
@@ -206,11 +243,22 @@ impl Site for Systemd<'_> {
         }))
     }
 
-    fn removed_options(&self, node: NodeId) -> Vec<String> {
-        let hosts = self.fleet.surveyed().filter(|(id, _)| **id == node);
-        hosts
-            .flat_map(|(_, host)| host.process.removed_options())
-            .collect()
+    fn expected_changes(&self, node: NodeId) -> ExpectedChanges {
+        let host = self.fleet.surveyed().find(|(id, _)| **id == node);
+        host.map_or_else(ExpectedChanges::default, |(_, host)| ExpectedChanges {
+            removed_options: host.process.removed_options(),
+            moves_logs: host.process.logs_to_release(),
+        })
+    }
+
+    fn check_next_starts(&self, services: &[Service<'_>], is_dry_run: bool) -> Vec<Finding> {
+        let results = concurrently(services, |service| self.check_next_start(service, is_dry_run));
+        let findings = services.iter().zip(results).flat_map(|(service, result)| {
+            result.unwrap_or_else(|error| {
+                vec![Code::NextStartNotChecked.at(title(service.node), error_message(&error))]
+            })
+        });
+        findings.collect()
     }
 
     /// A lost host, which can be the reason for a rollback, is only reported.
@@ -233,8 +281,14 @@ impl Site for Systemd<'_> {
                 Err(error) => findings.push(Code::HostNotCleanedUp.at(title(node), error_message(&error))),
             }
         }
+        let release = self
+            .fleet
+            .archive(plan, Program::KafkaNew)
+            .ok()
+            .filter(|_| !uses_zookeeper);
         Ok(Some(Deliverables {
             hosts: Some(changes),
+            tools: release.map(|archive| archive.home().join("bin")),
             findings,
             ..Deliverables::default()
         }))

@@ -75,6 +75,7 @@ impl StatefulSet {
             settings: Vec::new(),
             originals: Some(originals),
             hosts: None,
+            tools: None,
             findings,
         })
     }

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_harness::systemd::Layout;
+
 use super::cluster::Cluster;
 
 /// Prefixes of the JVM arguments that a migration must keep.
-const KEPT_ARGUMENTS: [&str; 6] = [
+const KEPT_ARGUMENTS: [&str; 5] = [
     "-Xms",
     "-Xmx",
     "-XX:TieredStopAtLevel",
     "-javaagent:",
     "-Dcom.sun.management.jmxremote.port",
-    "-Djava.security.auth.login.config",
 ];
 
 /// A running `kafka.Kafka` process.
@@ -24,12 +25,14 @@ pub(super) struct Jvm {
 }
 
 /// The settings of a broker's process that a migration must keep.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Settings {
     /// `USER:GROUP`.
     owner: String,
     file_limit: String,
     arguments: BTreeSet<String>,
+    /// The content of the JAAS file, which another release reads from a copy.
+    jaas: String,
     /// The path of the open `server.log`.
     pub(super) log: String,
 }
@@ -58,6 +61,9 @@ impl Jvm {
                     .filter(is_kept)
                     .map(str::to_owned)
                     .collect(),
+                jaas: read(
+                    r"sed -zn 's/^-Djava.security.auth.login.config=//p' cmdline | xargs -0r grep -hv SUPERSEDED | cksum",
+                ),
                 log: read("readlink fd/* | sort -u | grep '/server.log$'"),
             },
         }
@@ -72,12 +78,17 @@ impl Jvm {
     }
 }
 
-/// Asserts that the brokers run a Kafka version with the settings of the `old` processes, and write to the same logs.
+/// Asserts that the brokers run a Kafka version with the settings of the `old` processes, and write to the same logs,
+/// unless those were in the old release.
 pub(super) fn assert_settings_kept(cluster: &Cluster, old: &[Jvm], version: &str) {
     for (host, old) in cluster.options.brokers().zip(old) {
         let new = Jvm::of_unit(cluster, host.name, host.layout.broker_unit());
         assert_eq!(new.version, version, "on {}", host.name);
-        assert_eq!(new.settings, old.settings, "on {}", host.name);
+        let mut expected = old.settings.clone();
+        if host.layout == Layout::Tutorial && version != old.version {
+            expected.log = "/var/log/kafka/server.log".to_owned();
+        }
+        assert_eq!(new.settings, expected, "on {}", host.name);
         let script = format!("grep -q 'Kafka version: {version}' {}*", new.settings.log);
         cluster.hosts.wait_until(host.name, &script).unwrap();
     }

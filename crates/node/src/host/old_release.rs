@@ -1,0 +1,328 @@
+//! Detaches a node from the old release, so that the operator can delete it or point a link to it elsewhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_files::user::nearest_existing;
+use kraft_bridge_protocol::{NodeId, properties};
+use serde::{Deserialize, Serialize};
+
+use super::class_path::expand;
+use super::environment::{self, starts_with_any};
+use super::ledger::{File, Kind};
+use super::model::{Broker, Definition, Software, copy_of};
+use super::survey::read_as_broker;
+use crate::kafka::references::{self, absolute_paths, relocate};
+use crate::kafka::variables::{LOG_DIR, Variables};
+
+/// Prefixes of the JVM options that name an output.
+const OUTPUT_OPTIONS: [&str; 3] = ["-Xlog", "-XX:HeapDumpPath", "-XX:ErrorFile"];
+/// The variables that Kafka's scripts read a path from, other than those with JVM options.
+const PATH_VARIABLES: [&str; 3] = ["CLASSPATH", "JAVA_HOME", LOG_DIR];
+
+/// The installation that a broker ran, and the paths of its process that lead into or through it.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct OldRelease {
+    /// Its directory, without links.
+    home: PathBuf,
+    places: BTreeMap<PathBuf, Place>,
+}
+
+/// The replacement for a path.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+enum Place {
+    /// The target of a link in the release.
+    Outside(PathBuf),
+    /// A copy. The path is relative to the release, and to the node's directory for copies.
+    Copy(PathBuf),
+    /// An output. The path is relative to the node's log directory, and empty for that directory.
+    Log(PathBuf),
+}
+
+impl OldRelease {
+    /// Examines the paths of a broker's process. Returns `None` if the location of its release is unknown.
+    pub(super) fn of(broker: &Broker) -> Option<OldRelease> {
+        let jars = broker.jar.parent()?.canonicalize().ok()?;
+        // The process has chosen its class path, and root will mark files in the release.
+        if !jars.join(broker.jar.file_name()?).is_file() {
+            return None;
+        }
+        // A package has a directory for its jars, and shares the others with the rest of the system.
+        let home = jars.parent().filter(|_| jars.ends_with("libs")).unwrap_or(&jars);
+        let mut release = OldRelease {
+            home: home.to_owned(),
+            places: BTreeMap::new(),
+        };
+        for path in inputs(broker).into_iter().chain(broker.plugins.clone()) {
+            let is_file = path.is_file() || path.ends_with("*");
+            release.add(path, |inside| is_file.then(|| Place::Copy(inside.to_owned())));
+        }
+        let options = broker.options.iter();
+        let outputs = options
+            .filter(|option| starts_with_any(option, &OUTPUT_OPTIONS))
+            .flat_map(|option| absolute_paths(option).map(Path::to_owned));
+        for path in outputs.chain(broker.output.clone().map(|(path, _)| path)) {
+            let name = path.file_name().filter(|_| !path.is_dir());
+            let name = PathBuf::from(name.unwrap_or_default());
+            release.add(path, |_| Some(Place::Log(name)));
+        }
+        if let Some(path) = log_dir(broker) {
+            release.add(path, |_| Some(Place::Log(PathBuf::new())));
+        }
+        Some(release)
+    }
+
+    /// Returns true if the node will write a log to another directory.
+    pub(super) fn has_logs(&self) -> bool {
+        self.places.values().any(|place| matches!(place, Place::Log(_)))
+    }
+
+    /// Returns the inputs that a node reads from copies once it runs another release, each with the path of its copy.
+    pub(super) fn copies(&self, node: NodeId) -> impl Iterator<Item = (&PathBuf, PathBuf)> {
+        self.places.iter().filter_map(move |(path, place)| match place {
+            Place::Copy(inside) => Some((path, copy_of(node, inside))),
+            Place::Outside(_) | Place::Log(_) => None,
+        })
+    }
+
+    /// Records a path that depends on the release. `place` gets its real location, relative to the release.
+    fn add(&mut self, path: PathBuf, place: impl FnOnce(&Path) -> Option<Place>) {
+        let Some(real) = resolve(&path).filter(|_| self.is_needed_for(&path)) else {
+            return;
+        };
+        let place = match real.strip_prefix(&self.home) {
+            Ok(inside) => place(inside),
+            Err(_) => Some(Place::Outside(real)),
+        };
+        self.places.extend(place.map(|place| (path, place)));
+    }
+
+    fn is_needed_for(&self, path: &Path) -> bool {
+        let mut real = path.ancestors().flat_map(Path::canonicalize);
+        real.any(|real| real.starts_with(&self.home))
+    }
+}
+
+impl Definition {
+    /// Returns the old release if the node runs another one on the same host.
+    pub(super) fn left_release(&self) -> Option<&OldRelease> {
+        let Software::Release(archive) = &self.software else {
+            return None;
+        };
+        let release = self.broker.release.as_ref().filter(|_| self.is_beside_broker())?;
+        let is_same = archive
+            .home()
+            .canonicalize()
+            .is_ok_and(|home| home == release.home);
+        (!is_same).then_some(release)
+    }
+
+    /// Returns the directory for the application logs of a node that keeps its unit, if they were in the old release.
+    pub(super) fn moved_logs(&self) -> Option<PathBuf> {
+        let has_moved = self.controller().is_none() && self.left_release()?.has_logs();
+        has_moved.then(|| self.logs())
+    }
+
+    /// Returns true if the working directory is in the old release.
+    pub(super) fn works_in_old_release(&self) -> bool {
+        self.left_release()
+            .is_some_and(|release| self.directory().starts_with(&release.home))
+    }
+
+    /// Returns the path that replaces one of the old process; `None` if it stays.
+    pub(super) fn moved(&self, path: &Path) -> Option<PathBuf> {
+        Some(match self.left_release()?.places.get(path)? {
+            Place::Outside(target) => target.clone(),
+            Place::Copy(inside) => self.copy_of(inside),
+            Place::Log(name) => self.logs().join(name).components().collect(),
+        })
+    }
+
+    /// Replaces the paths in `variables` that depend on the old release.
+    pub(super) fn detach(&self, variables: &mut Variables) {
+        for (name, value) in variables {
+            let logs = self
+                .moved(&self.directory().join(&value))
+                .filter(|_| name == LOG_DIR);
+            *value = match logs {
+                Some(path) => path.display().to_string(),
+                None => relocate(value, |path| self.moved(path)),
+            };
+        }
+    }
+
+    /// Returns the files in the old release that the node's `variables` replace, each with the path of its copy.
+    pub(super) fn replaced_files(&self, variables: &Variables) -> BTreeMap<PathBuf, PathBuf> {
+        let mut files = BTreeMap::new();
+        let Some(release) = self.left_release() else {
+            return files;
+        };
+        let named = BTreeSet::from_iter(variables.values().flat_map(|value| absolute_paths(value)));
+        for place in release.places.values() {
+            if let Place::Copy(inside) = place
+                && named.contains(self.copy_of(inside).as_path())
+            {
+                for source in expand(&release.home.join(inside)) {
+                    let copy = self.copy_of(&inside.with_file_name(source.file_name().unwrap_or_default()));
+                    files.insert(source, copy);
+                }
+            }
+        }
+        files
+    }
+
+    /// Returns the copies that do not exist yet. The operator may have edited the others, or deleted their sources.
+    pub(super) fn missing_copies(&self, variables: &Variables) -> anyhow::Result<Vec<File>> {
+        let files = self.replaced_files(variables).into_iter();
+        let missing = files.filter(|(_, copy)| !copy.exists());
+        missing
+            .map(|(source, copy)| {
+                Ok(File::new(
+                    copy,
+                    read_as_broker(&self.broker, &source)?,
+                    Kind::OfKafka,
+                ))
+            })
+            .collect()
+    }
+
+    /// Returns the paths that still depend on the old release, such as a key store or the data. `directives` has the
+    /// values of the unit that can name one.
+    pub(super) fn paths_in_old_release(
+        &self,
+        variables: &Variables,
+        directives: Vec<String>,
+    ) -> anyhow::Result<BTreeSet<PathBuf>> {
+        let Some(release) = self.left_release() else {
+            return Ok(BTreeSet::new());
+        };
+        let settings = properties::decode(&self.config.0)?;
+        let file = Properties::decode(&self.path(".properties"), &self.config.0)?;
+        let relative = references::stores(&settings).into_iter().chain(log_dirs(&file)?);
+        let mut paths = BTreeSet::from_iter(relative.map(|path| self.directory().join(path)));
+
+        let mut texts = directives;
+        texts.extend(settings.into_values());
+        texts.extend(environment::options(variables).map(str::to_owned));
+        texts.extend(
+            PATH_VARIABLES
+                .iter()
+                .filter_map(|name| variables.get(*name).cloned()),
+        );
+        // A JAAS file can name a keytab, and a Log4j file can name its output.
+        for input in inputs(&self.broker) {
+            let current = self.moved(&input).filter(|copy| copy.exists()).unwrap_or(input);
+            texts.extend(text_lines(&self.broker, &current));
+        }
+        paths.extend(
+            texts
+                .iter()
+                .flat_map(|text| absolute_paths(text).map(Path::to_owned)),
+        );
+        paths.retain(|path| release.is_needed_for(path));
+        Ok(paths)
+    }
+}
+
+/// Returns the paths that a broker's options can read.
+fn inputs(broker: &Broker) -> BTreeSet<PathBuf> {
+    let mut paths = references::paths(environment::inputs(broker));
+    paths.extend(environment::jaas(broker));
+    paths.extend(environment::log4j_file(&broker.options));
+    paths
+}
+
+fn log_dir(broker: &Broker) -> Option<PathBuf> {
+    Some(
+        broker
+            .directory
+            .join(environment::of_broker(broker).get(LOG_DIR)?),
+    )
+}
+
+/// Returns the lines of a text file without its comments, and none for a word that only looks like the path of one.
+fn text_lines(broker: &Broker, path: &Path) -> Vec<String> {
+    let content = read_as_broker(broker, path).unwrap_or_default();
+    let text = String::from_utf8(content).unwrap_or_default();
+    let lines = text.lines().map(str::trim);
+    lines
+        .filter(|line| !starts_with_any(line, &["#", "//"]))
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Returns a path without links. Its last components need not exist.
+fn resolve(path: &Path) -> Option<PathBuf> {
+    let existing = nearest_existing(path);
+    let real = existing
+        .canonicalize()
+        .ok()?
+        .join(path.strip_prefix(existing).ok()?);
+    Some(real.components().collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn paths_into_and_through_the_release_get_other_places() {
+        let root = tempfile::tempdir().unwrap();
+        let path = |name: &str| root.path().canonicalize().unwrap().join(name);
+        for file in [
+            "old/libs/kafka.jar",
+            "old/config/jaas.conf",
+            "old/bin/a",
+            "etc/agent.jar",
+        ]
+        .map(path)
+        {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "").unwrap();
+        }
+        for (link, target) in [
+            ("link", "old"),
+            ("etc/jaas.conf", "old/config/jaas.conf"),
+            ("old/etc", "etc"),
+        ] {
+            symlink(path(target), path(link)).unwrap();
+        }
+        let options = [
+            ("-Djava.security.auth.login.config=", "etc/jaas.conf"),
+            ("-javaagent:", "link/etc/agent.jar"),
+            ("-Dunrelated=", "etc/agent.jar"),
+            ("-Dkafka.logs.dir=", "link/bin/../logs"),
+            ("-Xloggc:", "link/gc.log"),
+        ];
+        let broker = Broker {
+            jar: path("link/libs/kafka.jar"),
+            plugins: vec![path("link/plugins/*")],
+            options: Vec::from_iter(
+                options.map(|(option, name)| format!("{option}{}", path(name).display())),
+            ),
+            ..Broker::default()
+        };
+
+        let expected = [
+            ("etc/jaas.conf", Place::Copy("config/jaas.conf".into())),
+            ("link/etc/agent.jar", Place::Outside(path("etc/agent.jar"))),
+            ("link/plugins/*", Place::Copy("plugins/*".into())),
+            ("link/bin/../logs", Place::Log("".into())),
+            ("link/gc.log", Place::Log("gc.log".into())),
+        ];
+        let made_up = Broker {
+            jar: path("etc/kafka.jar"),
+            ..broker.clone()
+        };
+        assert!(OldRelease::of(&made_up).is_none());
+        assert_eq!(
+            OldRelease::of(&broker).unwrap().places,
+            BTreeMap::from(expected.map(|(name, place)| (path(name), place)))
+        );
+    }
+}
