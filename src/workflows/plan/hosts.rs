@@ -389,6 +389,14 @@ impl HostRefresh {
             .try_for_each(|discovery| discovery.place(manifest, origin))
     }
 
+    /// Returns the ports of the JMX exporters, also of the nodes that this refresh adds.
+    pub(super) fn exporter_ports(&self, plan: &Plan) -> anyhow::Result<BTreeMap<NodeId, u16>> {
+        match &self.discovery {
+            Some(discovery) => Ok(discovery.fleet.exporter_ports(plan)),
+            None => write::exporter_ports(plan),
+        }
+    }
+
     /// Writes the hosts. Returns true if this refresh has changed them.
     pub(super) fn save(&mut self, plan: &Plan) -> anyhow::Result<bool> {
         if let Some(discovery) = &self.discovery {

@@ -1,5 +1,6 @@
 //! Writes a plan directory under a temporary name, and renames it when it is complete.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
@@ -10,6 +11,8 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, syn
 use kraft_bridge_files::private::create_directory;
 use kraft_bridge_guard::clients::Clients;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_site::systemd::Fleet;
 
 use super::{NewPlan, PlanRequest};
 
@@ -78,10 +81,6 @@ pub(super) fn write(
     if let Some(file) = &new.zookeeper_jaas {
         write_new(&plan.zookeeper_jaas(), &read(file)?)?;
     }
-    write_new(
-        &plan.path.join(ALERTS),
-        alert_rules(&plan.manifest, &draft.metrics_ports).as_bytes(),
-    )?;
     let mut warnings = new.generated.findings.clone();
     warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);
     write_new(&plan.warnings(), &serde_json::to_vec_pretty(&warnings)?)?;
@@ -90,10 +89,17 @@ pub(super) fn write(
         rename(staged, &plan.path.join(name))?;
         plan.save_operator_files(&request.operator_files()?)?;
     }
+    let alerts = alert_rules(&plan.manifest, &draft.metrics_ports, &exporter_ports(&plan)?);
+    write_new(&plan.path.join(ALERTS), alerts.as_bytes())?;
     write_new(&plan.path.join(RUNBOOK), runbook(&plan, &target.path).as_bytes())?;
     sync_directory(&plan.path)?;
     rename(&plan.path, &target.path)?;
     Ok(Plan::load(&target.path)?)
+}
+
+/// Returns the ports of the JMX exporters on the hosts of a written plan.
+pub(super) fn exporter_ports(plan: &Plan) -> anyhow::Result<BTreeMap<NodeId, u16>> {
+    Ok(Fleet::load(plan)?.map_or_else(BTreeMap::new, |fleet| fleet.exporter_ports(plan)))
 }
 
 /// Saves the plan's accepted blockers, except for those that last one run.

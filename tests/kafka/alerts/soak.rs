@@ -64,7 +64,11 @@ fn rules(method: &str, keeps_controllers: bool) -> String {
         ],
     });
     let ports = [1, 3000].map(|id| (NodeId(id), 9404));
-    alert_rules(&serde_json::from_value(manifest).unwrap(), &ports.into())
+    alert_rules(
+        &serde_json::from_value(manifest).unwrap(),
+        &ports.into(),
+        &Default::default(),
+    )
 }
 
 /// Writes `text` to a file in `dir`, and asserts that a `promtool` command accepts it.

@@ -28,8 +28,12 @@ const JMX_NOTE: &str = "\
 ";
 
 /// Returns a Prometheus rule file for the cluster. A comment at the top contains the scrape configuration
-/// that the rules require, with the nodes' metrics `ports`.
-pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String {
+/// that the rules require, with the nodes' metrics `ports`. A node with a known JMX exporter has its port in `exporters`.
+pub fn alert_rules(
+    manifest: &Manifest,
+    ports: &BTreeMap<NodeId, u16>,
+    exporters: &BTreeMap<NodeId, u16>,
+) -> String {
     let has_phases = manifest.method == Method::Online && manifest.controller_behavior().maintains_parity;
     let runs_kraft_bridge = has_phases || manifest.keeps_controllers;
     let ends_on_kafka = !manifest.keeps_controllers;
@@ -41,8 +45,15 @@ pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String
         "# Prometheus alert rules for the Kafka cluster {cluster}. Add this file to `rule_files` when the\n\
          # controllers have started; until then, KafkaNoActiveController would fire.\n#\n"
     );
-    let controllers = scrape_job("CONTROLLER_JOB", ports, manifest.controllers());
-    let brokers = scrape_job("BROKER_JOB", ports, manifest.brokers());
+    let mut of_kafka = ports.clone();
+    of_kafka.extend(exporters);
+    let (first, last) = (
+        targets(ports, manifest.controllers()),
+        targets(&of_kafka, manifest.controllers()),
+    );
+    let controllers = scrape_job("CONTROLLER_JOB", if runs_kraft_bridge { &first } else { &last });
+    let switch = format!("#       # After the migration, replace them with [{last}].\n");
+    let brokers = scrape_job("BROKER_JOB", &targets(&of_kafka, manifest.brokers()));
     let parts = [
         (true, header.as_str()),
         (runs_kraft_bridge, KRAFT_BRIDGE_NOTE),
@@ -56,6 +67,7 @@ pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String
             "#\n# The rules select these job names. Adjust the ports.\n#\n# scrape_configs:\n",
         ),
         (true, &controllers),
+        (runs_kraft_bridge && ends_on_kafka && first != last, &switch),
         (ends_on_kafka, &brokers),
         (true, "groups:\n"),
         (true, include_str!("controllers.yml")),
@@ -70,17 +82,17 @@ pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String
 }
 
 /// Returns an entry of `scrape_configs` as a comment.
-fn scrape_job<'a>(
-    name: &str,
-    ports: &BTreeMap<NodeId, u16>,
-    nodes: impl Iterator<Item = &'a Node>,
-) -> String {
+fn scrape_job(name: &str, targets: &str) -> String {
+    format!("#   - job_name: {name}\n#     static_configs:\n#       - targets: [{targets}]\n")
+}
+
+/// Returns the quoted addresses of the nodes.
+fn targets<'a>(ports: &BTreeMap<NodeId, u16>, nodes: impl Iterator<Item = &'a Node>) -> String {
     let target = |node: &Node| {
         let (host, port) = (node.host.to_string(), *ports.get(&node.id)?);
         Some(format!("{:?}", Endpoint { host, port }.to_string()))
     };
-    let targets = nodes.filter_map(target).join(", ");
-    format!("#   - job_name: {name}\n#     static_configs:\n#       - targets: [{targets}]\n")
+    nodes.filter_map(target).join(", ")
 }
 
 #[cfg(test)]
@@ -126,7 +138,11 @@ mod tests {
             nodes: vec![node(1, "a"), node(3000, "a"), node(3001, "b")],
         };
         let ports = [(NodeId(1), 9405), (NodeId(3000), 9404), (NodeId(3001), 9404)];
-        alert_rules(&manifest, &ports.into())
+        alert_rules(
+            &manifest,
+            &ports.into(),
+            &[(NodeId(1), 7071), (NodeId(3000), 7081)].into(),
+        )
     }
 
     #[test]
@@ -135,7 +151,8 @@ mod tests {
         for expected in [
             "job_name: kafka-controllers-a-_b\n",
             r#"targets: ["a:9404", "b:9404"]"#,
-            r#"targets: ["a:9405"]"#,
+            r#"replace them with ["a:7081", "b:9404"]"#,
+            r#"targets: ["a:7071"]"#,
             r#"{job="kafka-brokers-a-_b"}"#,
         ] {
             assert!(rules.contains(expected), "{expected} is not in\n{rules}");

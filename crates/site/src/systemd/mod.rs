@@ -82,7 +82,7 @@ impl Fleet {
     }
 
     /// Reads the hosts of a plan; `None` unless it was created with `--ssh` or `--ansible`.
-    pub(crate) fn load(plan: &Plan) -> anyhow::Result<Option<Fleet>> {
+    pub fn load(plan: &Plan) -> anyhow::Result<Option<Fleet>> {
         let path = plan.hosts().join(FLEET);
         if !plan.has_hosts() {
             return Ok(None);

@@ -1,9 +1,11 @@
 //! Decides which parts of a broker's process a node gets.
 
+use std::collections::BTreeMap;
+
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_node::host::Broker;
+use kraft_bridge_node::host::{Broker, environment};
 use kraft_bridge_node::kafka::Settings;
 use kraft_bridge_node::kafka::classes::required_classes;
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
@@ -29,6 +31,24 @@ impl Fleet {
             .brokers()
             .min_by_key(|broker| broker.host != node.host);
         nearest.filter(|_| !self.keeps_unit(node)).unwrap_or(node).id
+    }
+
+    /// Returns the port of each node's JMX exporter once it runs Apache Kafka. A controller on a host without a broker
+    /// has none, unless the operator has accepted that broker's code.
+    pub fn exporter_ports(&self, plan: &Plan) -> BTreeMap<NodeId, u16> {
+        let mut accepted = plan.manifest.accepted.iter();
+        let has_all_code = accepted.any(|acceptance| acceptance.covers(&Code::CodeFromBroker.summary_at("")));
+        let port = |node: &Node| {
+            let broker = self.broker(plan, self.template_id(plan, node)).ok()?;
+            let port = environment::exporter_port(&broker.process.with_edits())?;
+            match self.controllers.get(&node.id).filter(|_| !self.keeps_unit(node)) {
+                Some(place) if place.remote != broker.remote && !has_all_code => None,
+                Some(place) => port.checked_add(place.port_offset),
+                None => Some(port),
+            }
+        };
+        let nodes = plan.manifest.nodes.iter();
+        nodes.filter_map(|node| Some((node.id, port(node)?))).collect()
     }
 
     /// Returns the process for a node that runs `program` with the plan's file for `stage`.

@@ -1,6 +1,7 @@
 //! Replaces the files of a plan. One rename commits all of them, and the next refresh completes an interrupted one.
 //! Files without changes are not touched, because a node may run with them.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -8,6 +9,7 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names, rename, 
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::generate::Draft;
 use kraft_bridge_plan::{Plan, alert_rules, removal, runbook};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::files::remove;
 
 use crate::workflows::plan::write::{ALERTS, RUNBOOK, write_tree};
@@ -19,6 +21,7 @@ pub(super) fn commit(
     old: &Draft,
     new: &Draft,
     cluster: Option<&LegacyCluster>,
+    exporters: &BTreeMap<NodeId, u16>,
 ) -> anyhow::Result<Option<PathBuf>> {
     let (mut files, mut kept) = (new.files(Some(old))?, old.files(None)?);
     let mut derived = Vec::new();
@@ -34,7 +37,7 @@ pub(super) fn commit(
             ..plan.clone()
         };
         derived.push((plan.path.join(RUNBOOK), runbook(&refreshed, &plan.path)));
-        derived.push((plan.path.join(ALERTS), alerts(plan, new)));
+        derived.push((plan.path.join(ALERTS), alerts(plan, new, exporters)));
     }
     if let Some(cluster) = cluster {
         match removal::reassignment(&new.manifest, cluster) {
@@ -118,9 +121,9 @@ fn forget_moved_nodes(plan: &Plan, new: &Draft) -> Result<(), FileError> {
 }
 
 /// Returns the existing rules with a new comment, which is the only part that lists the nodes.
-fn alerts(plan: &Plan, new: &Draft) -> String {
+fn alerts(plan: &Plan, new: &Draft, exporters: &BTreeMap<NodeId, u16>) -> String {
     const RULES: &str = "\ngroups:\n";
-    let generated = alert_rules(&new.manifest, &new.metrics_ports);
+    let generated = alert_rules(&new.manifest, &new.metrics_ports, exporters);
     let existing = fs::read_to_string(plan.path.join(ALERTS)).unwrap_or_default();
     match generated.split_once(RULES).zip(existing.split_once(RULES)) {
         Some(((comment, _), (_, rules))) => [comment, rules].join(RULES),

@@ -161,7 +161,7 @@ fn refresh(
     };
     let clients = Clients::load(&plan)?.update(&unwritten, &position, &request.clients)?;
     hosts.place(&new.manifest, !request.controllers.is_empty())?;
-    result.previous = commit::commit(&plan, &old, &new, cluster)?;
+    result.previous = commit::commit(&plan, &old, &new, cluster, &hosts.exporter_ports(&unwritten)?)?;
     clients.save(&plan)?;
 
     plan.manifest = Plan::load(&plan.path)?.manifest;
