@@ -1,8 +1,5 @@
 //! A broker with a plugin and a root command, in a cluster that changes between `plan` and `apply`.
 
-use std::fs;
-use std::process::Command;
-
 use kraft_bridge_harness::systemd::{HostSpec, Layout, SystemdOptions};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
@@ -22,6 +19,9 @@ const OPTIONS: SystemdOptions = SystemdOptions {
     has_inter_broker_tls: false,
 };
 
+const SELECTOR: &str = "package example; public class Selector \
+    extends org.apache.kafka.common.replica.RackAwareReplicaSelector {}";
+
 const CUSTOMIZE: &str = r"
     echo replica.selector.class=example.Selector >>/opt/kafka/config/server.properties
     sed -i '/^ExecStart=/i ExecStartPre=+/bin/cp /proc/self/environ /run/root-variables' \
@@ -39,7 +39,12 @@ const ADD_BROKER: &str = r"
 #[ignore = "soak test"]
 fn refreshed_plan_migrates_with_a_plugin_and_keeps_controllers() {
     let cluster = Cluster::start("systemd-changes", OPTIONS);
-    install_plugin(&cluster);
+    cluster.add_jar(
+        BROKERS,
+        &format!("opt/kafka-2.13-{KAFKA_3_9}/libs"),
+        "Selector",
+        SELECTOR,
+    );
     cluster.run(BROKERS, CUSTOMIZE);
     cluster.wait_for_brokers();
     let brokers = Jvm::of_brokers(&cluster);
@@ -72,20 +77,4 @@ fn refreshed_plan_migrates_with_a_plugin_and_keeps_controllers() {
     cluster.wait_for_listener(SPARE, 9093);
     assert_contains(&cluster.property(SPARE, CONTROLLER_UNIT, "ExecStart"), "serve");
     cluster.clients.check_unchanged().unwrap();
-}
-
-fn install_plugin(cluster: &Cluster) {
-    let source = "package example; public class Selector \
-        extends org.apache.kafka.common.replica.RackAwareReplicaSelector {}";
-    fs::write(cluster.dir.join("Selector.java"), source).unwrap();
-    let script = r#"javac --release 8 -cp "$0/*" -d . Selector.java && jar cf "$0/selector.jar" example"#;
-    let libs = cluster
-        .hosts
-        .file(BROKERS, &format!("opt/kafka-2.13-{KAFKA_3_9}/libs"));
-    let status = Command::new("sh")
-        .args(["-c", script])
-        .arg(libs)
-        .current_dir(&cluster.dir)
-        .status();
-    assert!(status.unwrap().success());
 }

@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::ops::Deref;
 use std::path::Path;
+use std::process::Command;
 
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::systemd::{SystemdCluster, SystemdOptions, kafka_archive};
@@ -68,6 +69,19 @@ impl Cluster {
     #[track_caller]
     pub(super) fn run(&self, host: &str, script: &str) -> String {
         self.hosts.run(host, script).unwrap().trim().to_owned()
+    }
+
+    /// Compiles a class of the package `example`, and adds its jar to the directory `libs` of a host.
+    pub(super) fn add_jar(&self, host: &str, libs: &str, class: &str, source: &str) {
+        std::fs::write(self.dir.join(format!("{class}.java")), source).unwrap();
+        let script = r#"javac --release 8 -cp "$0/*" -d . "$1.java" && jar cf "$0/example.jar" example"#;
+        let status = Command::new("sh")
+            .args(["-c", script])
+            .arg(self.hosts.file(host, libs))
+            .arg(class)
+            .current_dir(&self.dir)
+            .status();
+        assert!(status.unwrap().success());
     }
 
     /// Reboots a host, without waiting for its nodes.

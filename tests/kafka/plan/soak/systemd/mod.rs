@@ -4,6 +4,7 @@
 mod by_hand;
 mod changes;
 mod cluster;
+mod day_after;
 mod early_errors;
 mod files;
 mod first_checks;
