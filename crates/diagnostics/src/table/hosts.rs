@@ -51,8 +51,8 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "deleting the old release, or pointing the link at another one, would break the node or delete its data",
         fix: "keep the old release and its link. To remove them, first stop the node, move the file elsewhere, change \
             the setting that names it, and start the node; during a migration, then run `kraft-bridge plan --refresh PLAN`",
-        note: "the node gets its own copies of the Log4j file, the JAAS file, agents and plugins. A file that the \
-            settings name stays where it is, because other tools renew such files";
+        note: "the node gets its own copies of the Log4j file, the JAAS file, agents and plugins. Any other file \
+            stays where it is, because other tools may renew it";
     CodeFromBroker = "code-from-broker", Blocker(ByCode),
         summary: "a broker has plugins, agents or JVM options that a controller outside its host or container does not get",
         impact: "plugins, agents and options can run any code, so with them a compromised broker would compromise the \

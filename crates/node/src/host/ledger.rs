@@ -72,6 +72,9 @@ struct Entry {
     /// The operator's files that were marked as superseded.
     #[serde(default)]
     marked: BTreeSet<PathBuf>,
+    /// The program of the last start.
+    #[serde(default)]
+    program: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -204,6 +207,16 @@ impl Ledger {
             .or_default()
             .variables
             .extend(variables);
+    }
+
+    /// Returns the program with which a unit was last started.
+    pub(super) fn program(&self, unit: &str) -> Option<&str> {
+        self.units.get(unit)?.program.as_deref()
+    }
+
+    /// Notes the program of a unit before its files are written.
+    pub(super) fn set_program(&mut self, unit: &str, program: &str) {
+        self.units.entry(unit.to_owned()).or_default().program = Some(program.to_owned());
     }
 
     pub(super) fn is_edited(&self, unit: &str, path: &Path) -> bool {

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::ledger::{File, Kind, Ledger};
 use super::model::{DROP_IN, Definition};
+use super::process::Process;
 use super::render;
 use super::service::Resolved;
 use super::systemctl::{Properties, systemctl};
@@ -40,41 +41,70 @@ impl CheckNextStart {
         let written = ledger.files(unit);
         let config = definition.path(".properties");
         // The operator's own files run the node, or its next start will write all files again.
-        if !written.contains(&config) || written.contains(&render::hold(unit).path) {
+        let has_own_files = written.contains(&config) || is_running_with(unit, &config)?;
+        if !has_own_files || written.contains(&render::hold(unit).path) {
             return Ok(NextStart::default());
         }
         // A reboot would also read the current files.
         if !self.is_dry_run && Properties::of(unit)?.get("NeedDaemonReload") == "yes" {
             systemctl(&["daemon-reload"])?;
         }
-        let resolved = Resolved::new(definition, &ledger)?;
-        let expected = [resolved.command[0].clone(), config.display().to_string()];
-        let has_command =
-            |shown: &Properties| expected.iter().all(|word| shown.get("ExecStart").contains(word));
+        let mut next = NextStart {
+            missing_command: missing_command(definition, &ledger)?,
+            ..NextStart::default()
+        };
+        let resolved = match Resolved::new(definition, &ledger) {
+            // The wrong command is certain, whereas an error only leaves the node unchecked.
+            Err(_) if next.missing_command.is_some() => return Ok(next),
+            resolved => resolved?,
+        };
+        next.in_old_release = resolved.paths_in_old_release(definition)?;
 
         // The operator may have moved the command from the drop-in to the unit.
-        let shown = Properties::of(unit)?;
-        let needs_drop_in = !has_command(&shown) || shown.files().any(|path| path.ends_with(DROP_IN));
+        let needs_drop_in = next.missing_command.is_some()
+            || Properties::of(unit)?.files().any(|path| path.ends_with(DROP_IN));
         let lost = Vec::from_iter(resolved.files.iter().filter(|file| {
             written.contains(&file.path) && is_lost(file) && (needs_drop_in || !file.path.ends_with(DROP_IN))
         }));
-        if !lost.is_empty() && !self.is_dry_run {
-            for file in &lost {
+        if lost.is_empty() {
+            return Ok(next);
+        }
+        next.lost = lost.iter().map(|file| file.path.clone()).collect();
+        next.missing_command = None;
+        if !self.is_dry_run {
+            for file in lost {
                 ledger.write(unit, file, &definition.broker.account)?;
             }
             if definition.controller().is_some() {
                 systemctl(&["enable", "--no-reload", "--", unit])?;
             }
             systemctl(&["daemon-reload"])?;
+            next.missing_command = missing_command(definition, &ledger)?;
         }
-        let is_explained = self.is_dry_run && !lost.is_empty();
-        let lacks_command = !is_explained && !has_command(&Properties::of(unit)?);
-        Ok(NextStart {
-            lost: lost.iter().map(|file| file.path.clone()).collect(),
-            missing_command: lacks_command.then(|| expected.join(" ")),
-            in_old_release: resolved.paths_in_old_release(definition)?,
-        })
+        Ok(next)
     }
+}
+
+/// Returns the program and the file of a node's last start, unless systemd would start it with them.
+fn missing_command(definition: &Definition, ledger: &Ledger) -> anyhow::Result<Option<String>> {
+    let config = definition.path(".properties").display().to_string();
+    let words = Vec::from_iter(
+        ledger
+            .program(&definition.unit)
+            .into_iter()
+            .chain([config.as_str()]),
+    );
+    let shown = Properties::of(&definition.unit)?;
+    let has_all = words.iter().all(|word| shown.get("ExecStart").contains(word));
+    Ok((!has_all).then(|| words.join(" ")))
+}
+
+/// Returns true if a unit's process has the file `config`, which also shows a start whose record is lost.
+fn is_running_with(unit: &str, config: &Path) -> anyhow::Result<bool> {
+    let mut processes = Process::list()?.into_iter();
+    Ok(processes.any(|process| {
+        process.unit.as_deref() == Some(unit) && process.cmdline.contains(&*config.to_string_lossy())
+    }))
 }
 
 /// Returns true if a file is missing, or if a unit has its dependency on ZooKeeper again. Other edits are the operator's.

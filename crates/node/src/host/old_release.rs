@@ -10,12 +10,17 @@ use serde::{Deserialize, Serialize};
 
 use super::class_path::expand;
 use super::environment::{self, starts_with_any};
-use super::ledger::{File, Kind};
+use super::ledger::{File, Kind, Ledger};
 use super::model::{Broker, Definition, Software, copy_of};
+use super::superseded::with_mark;
 use super::survey::read_as_broker;
+use crate::kafka::jvm::AGENTS;
 use crate::kafka::references::{self, absolute_paths, relocate};
 use crate::kafka::variables::{LOG_DIR, Variables};
 
+/// The directory of Kafka's jars in the archives of Apache and of Confluent.
+const JAR_DIRECTORIES: [&str; 2] = ["libs", "share/java/kafka"];
+const SYSTEM_PREFIXES: [&str; 3] = ["/", "/usr", "/usr/local"];
 /// Prefixes of the JVM options that name an output.
 const OUTPUT_OPTIONS: [&str; 3] = ["-Xlog", "-XX:HeapDumpPath", "-XX:ErrorFile"];
 /// The variables that Kafka's scripts read a path from, other than those with JVM options.
@@ -26,6 +31,8 @@ const PATH_VARIABLES: [&str; 3] = ["CLASSPATH", "JAVA_HOME", LOG_DIR];
 pub(super) struct OldRelease {
     /// Its directory, without links.
     home: PathBuf,
+    /// The directory of the release before it, if a migration was reversed to this one.
+    earlier: Option<PathBuf>,
     places: BTreeMap<PathBuf, Place>,
 }
 
@@ -49,15 +56,21 @@ impl OldRelease {
         if !jars.join(broker.jar.file_name()?).is_file() {
             return None;
         }
-        // A package has a directory for its jars, and shares the others with the rest of the system.
-        let home = jars.parent().filter(|_| jars.ends_with("libs")).unwrap_or(&jars);
         let mut release = OldRelease {
-            home: home.to_owned(),
+            home: home(&jars).to_owned(),
+            earlier: None,
             places: BTreeMap::new(),
         };
-        for path in inputs(broker).into_iter().chain(broker.plugins.clone()) {
-            let is_file = path.is_file() || path.ends_with("*");
-            release.add(path, |inside| is_file.then(|| Place::Copy(inside.to_owned())));
+        // Any other input, such as a key store, may be renewed where it is.
+        let agents = environment::inputs(broker).flat_map(|text| text.split_whitespace());
+        let agents = agents.filter(|option| starts_with_any(option, &AGENTS));
+        let mut copied = BTreeSet::from_iter(agents.flat_map(absolute_paths).map(Path::to_owned));
+        copied.extend(environment::jaas(broker));
+        copied.extend(environment::log4j_file(&broker.options));
+        copied.extend(broker.plugins.clone());
+        for path in &inputs(broker) | &copied {
+            let is_copied = copied.contains(&path) && (path.is_file() || path.ends_with("*"));
+            release.add(path, |inside| is_copied.then(|| Place::Copy(inside.to_owned())));
         }
         let options = broker.options.iter();
         let outputs = options
@@ -72,6 +85,11 @@ impl OldRelease {
             release.add(path, |_| Some(Place::Log(PathBuf::new())));
         }
         Some(release)
+    }
+
+    /// Notes the release that the broker ran before an earlier migration.
+    pub(super) fn follow(&mut self, earlier: &OldRelease) {
+        self.earlier = Some(earlier.earlier.as_ref().unwrap_or(&earlier.home).clone());
     }
 
     /// Returns true if the node will write a log to another directory.
@@ -101,17 +119,26 @@ impl OldRelease {
 
     fn is_needed_for(&self, path: &Path) -> bool {
         let mut real = path.ancestors().flat_map(Path::canonicalize);
-        real.any(|real| real.starts_with(&self.home))
+        real.any(|real| {
+            self.earlier
+                .iter()
+                .chain([&self.home])
+                .any(|home| real.starts_with(home))
+        })
     }
 }
 
 impl Definition {
+    fn old_release(&self) -> Option<&OldRelease> {
+        self.broker.release.as_ref().filter(|_| self.is_beside_broker())
+    }
+
     /// Returns the old release if the node runs another one on the same host.
     pub(super) fn left_release(&self) -> Option<&OldRelease> {
         let Software::Release(archive) = &self.software else {
             return None;
         };
-        let release = self.broker.release.as_ref().filter(|_| self.is_beside_broker())?;
+        let release = self.old_release()?;
         let is_same = archive
             .home()
             .canonicalize()
@@ -133,11 +160,25 @@ impl Definition {
 
     /// Returns the path that replaces one of the old process; `None` if it stays.
     pub(super) fn moved(&self, path: &Path) -> Option<PathBuf> {
-        Some(match self.left_release()?.places.get(path)? {
-            Place::Outside(target) => target.clone(),
-            Place::Copy(inside) => self.copy_of(inside),
-            Place::Log(name) => self.logs().join(name).components().collect(),
-        })
+        let has_left = self.left_release().is_some();
+        match self.old_release()?.places.get(path)? {
+            // Back on the old release, a node keeps an edited copy, which can have a new password.
+            Place::Copy(inside) => {
+                Some(self.copy_of(inside)).filter(|copy| has_left || self.differs(copy, path))
+            }
+            Place::Outside(target) => has_left.then(|| target.clone()),
+            Place::Log(name) => has_left.then(|| self.logs().join(name).components().collect()),
+        }
+    }
+
+    /// Returns true if a copy exists, and has other content than its source.
+    fn differs(&self, copy: &Path, source: &Path) -> bool {
+        let [copy, source] = [copy, source].map(|path| self.read_unmarked(path).ok());
+        copy.is_some() && copy != source
+    }
+
+    fn read_unmarked(&self, path: &Path) -> anyhow::Result<Vec<u8>> {
+        Ok(with_mark(&read_as_broker(&self.broker, path)?, ""))
     }
 
     /// Replaces the paths in `variables` that depend on the old release.
@@ -156,7 +197,7 @@ impl Definition {
     /// Returns the files in the old release that the node's `variables` replace, each with the path of its copy.
     pub(super) fn replaced_files(&self, variables: &Variables) -> BTreeMap<PathBuf, PathBuf> {
         let mut files = BTreeMap::new();
-        let Some(release) = self.left_release() else {
+        let Some(release) = self.old_release() else {
             return files;
         };
         let named = BTreeSet::from_iter(variables.values().flat_map(|value| absolute_paths(value)));
@@ -174,18 +215,21 @@ impl Definition {
     }
 
     /// Returns the copies that do not exist yet. The operator may have edited the others, or deleted their sources.
-    pub(super) fn missing_copies(&self, variables: &Variables) -> anyhow::Result<Vec<File>> {
-        let files = self.replaced_files(variables).into_iter();
-        let missing = files.filter(|(_, copy)| !copy.exists());
-        missing
-            .map(|(source, copy)| {
-                Ok(File::new(
-                    copy,
-                    read_as_broker(&self.broker, &source)?,
-                    Kind::OfKafka,
-                ))
-            })
-            .collect()
+    pub(super) fn missing_copies(&self, variables: &Variables, ledger: &Ledger) -> anyhow::Result<Vec<File>> {
+        let of_broker = ledger.files(&self.broker.unit.name);
+        let mut files = Vec::new();
+        for (source, copy) in self.replaced_files(variables) {
+            if !copy.exists() {
+                // A controller must get any edit of its broker's copy.
+                let inside = copy.strip_prefix(self.path(".d"))?;
+                let current = of_broker
+                    .iter()
+                    .find(|path| path.ends_with(inside) && path.exists());
+                let content = self.read_unmarked(current.unwrap_or(&source))?;
+                files.push(File::new(copy, content, Kind::OfKafka));
+            }
+        }
+        Ok(files)
     }
 
     /// Returns the paths that still depend on the old release, such as a key store or the data. `directives` has the
@@ -202,6 +246,14 @@ impl Definition {
         let file = Properties::decode(&self.path(".properties"), &self.config.0)?;
         let relative = references::stores(&settings).into_iter().chain(log_dirs(&file)?);
         let mut paths = BTreeSet::from_iter(relative.map(|path| self.directory().join(path)));
+
+        // An option can also name a file relative to the working directory.
+        let words = environment::options(variables).flat_map(|option| option.split(['=', ':', ',']));
+        paths.extend(
+            words
+                .map(|word| self.directory().join(word))
+                .filter(|path| path.is_file()),
+        );
 
         let mut texts = directives;
         texts.extend(settings.into_values());
@@ -224,6 +276,15 @@ impl Definition {
         paths.retain(|path| release.is_needed_for(path));
         Ok(paths)
     }
+}
+
+/// Returns the directory of the installation that has Kafka's jars in the directory `jars`.
+fn home(jars: &Path) -> &Path {
+    let mut layouts = JAR_DIRECTORIES.iter().filter(|layout| jars.ends_with(layout));
+    let home = layouts.find_map(|layout| jars.ancestors().nth(Path::new(layout).iter().count()));
+    // A package shares all other directories with the rest of the system.
+    home.filter(|home| !SYSTEM_PREFIXES.map(Path::new).contains(home))
+        .unwrap_or(jars)
 }
 
 /// Returns the paths that a broker's options can read.
@@ -271,6 +332,17 @@ mod tests {
     use super::*;
 
     #[test]
+    fn home_of_an_archive_contains_its_jars_and_its_files() {
+        for (jars, expected) in [
+            ("/opt/kafka/libs", "/opt/kafka"),
+            ("/opt/confluent/share/java/kafka", "/opt/confluent"),
+            ("/usr/share/java/kafka", "/usr/share/java/kafka"),
+        ] {
+            assert_eq!(home(jars.as_ref()), Path::new(expected));
+        }
+    }
+
+    #[test]
     fn paths_into_and_through_the_release_get_other_places() {
         let root = tempfile::tempdir().unwrap();
         let path = |name: &str| root.path().canonicalize().unwrap().join(name);
@@ -296,6 +368,7 @@ mod tests {
             ("-Djava.security.auth.login.config=", "etc/jaas.conf"),
             ("-javaagent:", "link/etc/agent.jar"),
             ("-Dunrelated=", "etc/agent.jar"),
+            ("-Djavax.net.ssl.trustStore=", "link/bin/a"),
             ("-Dkafka.logs.dir=", "link/bin/../logs"),
             ("-Xloggc:", "link/gc.log"),
         ];

@@ -61,7 +61,7 @@ pub(super) struct Resolved {
     pub(super) files: Vec<File>,
     /// The marks for the operator's files that the node no longer reads.
     pub(super) marks: Vec<Mark>,
-    /// The commands and the files with variables that a kept unit still has.
+    /// The values of a kept unit that can name a path.
     directives: Vec<String>,
 }
 
@@ -91,16 +91,15 @@ impl Resolved {
         let needs_own_files = java != definition.broker.launcher
             || variables != generated
             || !has_own_command
+            || !definition.replaced_files(&variables).is_empty()
             || !is_original(definition)?;
         let (mut marks, mut directives) = (Vec::new(), Vec::new());
         if needs_own_files && definition.controller().is_none() {
             marks = superseded::marks(definition, &shown, &variables)?;
-            directives = unit::kept_commands(&shown);
-            // With the prefix `-`, the file is optional, and its name does not count as a path.
-            directives.extend(unit::values(&shown, &["EnvironmentFile"]));
+            directives = unit::values_with_paths(&shown);
         }
         if needs_own_files {
-            files.extend(definition.missing_copies(&variables)?);
+            files.extend(definition.missing_copies(&variables, ledger)?);
             let has_root_commands = definition.controller().is_none() && unit::has_root_commands(&shown);
             let own_files = render::files(definition, &command, &variables, has_root_commands)?;
             files.extend(own_files);
@@ -186,9 +185,11 @@ impl Start {
             generated,
             variables,
             marks,
+            command,
             ..
         } = Resolved::new(definition, &ledger)?;
         ledger.add_variables(unit, generated);
+        ledger.set_program(unit, &command[0]);
         ledger.write_all(definition, &files)?;
         if let Some(logs) = definition.moved_logs() {
             ledger.create_directory(

@@ -98,7 +98,10 @@ pub(super) fn marks(
     marks.extend(script.map(|script| replaced(script.path, "#", &drop_in(unit, DROP_IN))));
 
     let mut seen = BTreeSet::new();
-    marks.retain(|mark| mark.path.is_file() && seen.insert(mark.path.clone()));
+    // On Red Hat, a unit names the init script by another path. Root does not write through a link.
+    marks.retain(|mark| {
+        mark.path.is_file() && !mark.path.is_symlink() && seen.insert(mark.path.canonicalize().ok())
+    });
     Ok(marks)
 }
 
@@ -122,7 +125,8 @@ pub(super) fn set(path: &Path, lines: &str) -> Result<(), FileError> {
         .map_err(FileError::at(path, "write"))
 }
 
-fn with_mark(content: &[u8], mark: &str) -> Vec<u8> {
+/// Returns the content of a file with `mark` in place of any earlier one.
+pub(super) fn with_mark(content: &[u8], mark: &str) -> Vec<u8> {
     let lines = content.split_inclusive(|byte| *byte == b'\n');
     let mut lines = Vec::from_iter(lines.filter(|line| !String::from_utf8_lossy(line).contains(TOKEN)));
     let has_interpreter = lines

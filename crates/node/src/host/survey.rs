@@ -184,7 +184,16 @@ impl Process {
                 environment::updated(original, shown.variables())
             }
             _ if !process.is_java() => return Ok(None),
-            _ => self.broker(process, unit, &shown, &settings)?,
+            _ => {
+                let mut broker = self.broker(process, unit, &shown, &settings)?;
+                let earlier = original
+                    .filter(|_| broker.unit.has_drop_in)
+                    .and_then(|original| original.release.as_ref());
+                if let Some((release, earlier)) = broker.release.as_mut().zip(earlier) {
+                    release.follow(earlier);
+                }
+                broker
+            }
         };
         let id = id.context("it has no broker id yet")?;
         // The operator now edits the copies, and may have deleted the old release.

@@ -26,6 +26,12 @@ const KEPT_COMMANDS: [&str; 5] = [
     "ExecStopPost",
 ];
 
+/// The other directives whose paths must exist.
+#[rustfmt::skip]
+const PATH_DIRECTIVES: [&str; 12] = [
+    "AssertPathExists", "AssertPathIsDirectory", "BindPaths", "BindReadOnlyPaths", "ConditionPathExists", "ConditionPathIsDirectory",
+    "ReadOnlyDirectories", "ReadOnlyPaths", "ReadWriteDirectories", "ReadWritePaths", "StandardError", "StandardOutput",
+];
 /// The restrictions that a controller takes from its broker, each with the value that means none.
 #[rustfmt::skip]
 pub(super) const SANDBOX: [(&str, &str); 16] = [
@@ -86,7 +92,8 @@ impl Script {
 pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: Option<String>) -> Unit {
     let has_drop_in = drop_in(name, DROP_IN).exists();
     let sandbox = sandbox(shown, umask.as_deref());
-    let directives = lacking_directives(shown, broker, umask, has_drop_in);
+    let mut directives = lacking_directives(shown, broker, umask, has_drop_in);
+    directives.extend(detaching_directives(name));
     let mut unit = Unit {
         edited_variables: None,
         name: name.to_owned(),
@@ -143,12 +150,29 @@ pub(super) fn start_script(unit: &Unit) -> Option<Script> {
         .filter(|_| !is_standard(command, &unit.variables))
 }
 
-/// Returns the values of the commands that a drop-in keeps.
-pub(super) fn kept_commands(shown: &Properties) -> Vec<String> {
+/// Returns the values that a drop-in keeps, and that can name a path without which the node does not start as before.
+pub(super) fn values_with_paths(shown: &Properties) -> Vec<String> {
     let commands = values(shown, &KEPT_COMMANDS);
-    commands
+    let commands = commands
         .iter()
-        .map(|command| without_prefixes(command).to_owned())
+        .map(|command| without_prefixes(command).to_owned());
+    let files = shown.environment_files().filter(|path| path.exists());
+    let files = files.map(|path| path.display().to_string());
+    commands
+        .chain(files)
+        .chain(values(shown, &PATH_DIRECTIVES))
+        .collect()
+}
+
+/// Returns the directives of an earlier drop-in that detach a unit from the release that it ran before.
+fn detaching_directives(name: &str) -> Vec<(String, String)> {
+    let text = fs::read_to_string(drop_in(name, DROP_IN)).unwrap_or_default();
+    let entries = text.lines().filter_map(|line| line.split_once('='));
+    entries
+        .filter(|(key, value)| {
+            *key == "ReadWritePaths" || (*key == "WorkingDirectory" && value.starts_with('-'))
+        })
+        .map(|(key, value)| (key.to_owned(), value.replace("%%", "%")))
         .collect()
 }
 

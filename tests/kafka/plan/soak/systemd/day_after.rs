@@ -7,7 +7,7 @@ use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
 use super::cluster::{Cluster, archive_option, drop_in};
 use super::process::Jvm;
-use super::{APPLY, CONTROLLER_UNIT, assert_contains};
+use super::{APPLY, CONTROLLER_UNIT, ROLLBACK, assert_contains};
 use crate::plan::migration::assert_no_loss;
 
 const TUTORIAL: &str = "broker-1";
@@ -92,6 +92,8 @@ fn hosts_survive_the_ordinary_actions_of_their_owner() {
     );
 
     cluster.reach_confirmation();
+    assert_rollback_keeps_edited_copy(&cluster);
+    cluster.reach_confirmation();
     assert_marks_name_successors(&cluster);
     let output = apply_after_puppet(&cluster);
     assert_contains(&output, "/etc/kafka/node-ID.properties for a node's settings");
@@ -99,6 +101,7 @@ fn hosts_survive_the_ordinary_actions_of_their_owner() {
     assert!(!output.contains("old-release-needed"));
     assert_last_check_asks_systemd(&cluster);
 
+    cluster.run(ROLE, "grep edited /etc/kafka/node-3002.d/config/jaas.conf");
     assert_controller_is_restricted_and_scraped(&cluster);
     assert_init_script_restarts_only_the_broker(&cluster);
     assert_old_release_is_not_needed(&cluster);
@@ -143,6 +146,26 @@ fn plan_with_scripts(cluster: &Cluster, plan: &str) {
     let output = cluster.kraft_bridge("plan --refresh plan --accept unit-needs-review");
     assert_contains(&output, "kafka.service will still run ExecStartPre=/bin/true");
     assert!(!output.contains("/usr/local/bin/await") && !output.contains("old-release-needed"));
+}
+
+fn assert_rollback_keeps_edited_copy(cluster: &Cluster) {
+    let copy = "/etc/kafka/node-3.d/config/jaas.conf";
+    cluster.run(ROLE, &format!("echo // edited >>{copy}"));
+    cluster.kraft_bridge(ROLLBACK);
+
+    let broker = Jvm::of_unit(cluster, ROLE, "kafka");
+    assert_eq!(broker.version, KAFKA_3_9);
+    cluster.run(
+        ROLE,
+        &format!(
+            "grep -qF {copy} /proc/{}/cmdline && grep edited {copy}",
+            broker.pid
+        ),
+    );
+    cluster.run(
+        INIT_SCRIPT,
+        "! grep SUPERSEDED /etc/init.d/kafka /etc/default/kafka /opt/kafka/config/*",
+    );
 }
 
 fn assert_marks_name_successors(cluster: &Cluster) {

@@ -43,6 +43,7 @@ fn plan_fails_early_and_rollback_keeps_the_bridge_release() {
     cluster.run(HOST, "echo ADDED=1 >>/etc/default/kafka-node-1");
     cluster.kraft_bridge(ROLLBACK);
     cluster.run(HOST, "grep ADDED /etc/default/kafka-node-1");
+    cluster.run(HOST, "grep SUPERSEDED /opt/kafka/config/server.properties");
     cluster.assert_only_brokers_run();
     assert_contains(&cluster.property(HOST, "kafka", "DropInPaths"), &drop_in("kafka"));
     cluster.clients.check_unchanged().unwrap();
