@@ -82,13 +82,15 @@ fn ordered_set_migrates_offline_and_reverts() {
     );
     host.kraft_bridge("rehearse plan", 0);
 
-    assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+    let output = host.kraft_bridge(APPLY, 1);
+    assert_contains(&output, PAUSED);
+    assert_contains(&output, "warning[scale-needs-settings]");
     // If its replacement started a broker, the checks of the next run would fail.
     host.run("kubectl delete pod cp-kafka-0");
     // The controllers and broker 0 are handed over before broker 1 fails.
     abandon_hand_over(
         &host,
-        &["warning[scale-needs-settings]", ENTRYPOINT_FAILED],
+        &["- scale-needs-settings:", ENTRYPOINT_FAILED],
         WORKING_IMAGE,
     );
     host.kraft_bridge(&format!("{APPLY} --yes --limit 1"), 1);
