@@ -37,7 +37,7 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         note: "a run checks this before each confirmation and at its end, and restores the files that are lost",
         is_for_one_run: true;
     NextStartNotChecked = "next-start-not-checked", Warning,
-        summary: "systemd could not be asked what the next start of a node would run",
+        summary: "the command of the next start of a node could not be read from systemd",
         impact: "if another tool has changed the node's unit, the node fails at its next restart",
         fix: "correct the cause, and run the command again",
         is_inconclusive: true;

@@ -1,4 +1,4 @@
-//! Asks systemd what a running node's next start would run, and restores the files that another tool has removed.
+//! Reads the command of a running node's next start from systemd, and restores the files that another tool has removed.
 
 use std::collections::BTreeSet;
 use std::fs;
