@@ -164,17 +164,12 @@ impl Definition {
         match self.old_release()?.places.get(path)? {
             // Back on the old release, a node keeps an edited copy, which can have a new password.
             Place::Copy(inside) => {
-                Some(self.copy_of(inside)).filter(|copy| has_left || self.differs(copy, path))
+                let read = |path: &Path| self.read_unmarked(path).ok();
+                Some(self.copy_of(inside)).filter(|copy| has_left || is_edited(copy, path, read))
             }
             Place::Outside(target) => has_left.then(|| target.clone()),
             Place::Log(name) => has_left.then(|| self.logs().join(name).components().collect()),
         }
-    }
-
-    /// Returns true if a copy exists, and has other content than its source.
-    fn differs(&self, copy: &Path, source: &Path) -> bool {
-        let [copy, source] = [copy, source].map(|path| self.read_unmarked(path).ok());
-        copy.is_some() && copy != source
     }
 
     fn read_unmarked(&self, path: &Path) -> anyhow::Result<Vec<u8>> {
@@ -278,6 +273,13 @@ impl Definition {
     }
 }
 
+/// Returns true if a copy exists, and has other content than its source. Both can be entries of a class path.
+fn is_edited(copy: &Path, source: &Path, read: impl Fn(&Path) -> Option<Vec<u8>>) -> bool {
+    let [copies, sources] =
+        [copy, source].map(|entry| BTreeSet::from_iter(expand(entry).iter().filter_map(|path| read(path))));
+    !copies.is_empty() && copies != sources
+}
+
 /// Returns the directory of the installation that has Kafka's jars in the directory `jars`.
 fn home(jars: &Path) -> &Path {
     let mut layouts = JAR_DIRECTORIES.iter().filter(|layout| jars.ends_with(layout));
@@ -339,6 +341,23 @@ mod tests {
             ("/usr/share/java/kafka", "/usr/share/java/kafka"),
         ] {
             assert_eq!(home(jars.as_ref()), Path::new(expected));
+        }
+    }
+
+    #[test]
+    fn replaced_jar_is_an_edit_of_its_class_path_entry() {
+        let [copy, source] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let is_edited = || {
+            is_edited(&copy.path().join("*"), &source.path().join("*"), |path| {
+                fs::read(path).ok()
+            })
+        };
+        fs::write(source.path().join("plugin.jar"), "old").unwrap();
+        assert!(!is_edited());
+
+        for (content, expected) in [("old", false), ("new", true)] {
+            fs::write(copy.path().join("plugin.jar"), content).unwrap();
+            assert_eq!(is_edited(), expected);
         }
     }
 
