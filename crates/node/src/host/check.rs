@@ -132,6 +132,10 @@ impl Readiness {
             require_space(path, 0)?;
         }
         ledger.require_unclaimed(definition, &resolved.files)?;
+        // A migration that has written its files there must still be able to continue.
+        if !definition.path(".properties").exists() {
+            definition.require_lasting_config()?;
+        }
         self.in_old_release = resolved.paths_in_old_release(definition)?;
         let shown = Properties::of(&definition.unit)?;
         let config = definition.controller().map_or(&definition.config.0[..], |_| &[]);

@@ -23,6 +23,8 @@ pub(super) const UNITS: &str = "/etc/systemd/system";
 pub(super) const DROP_IN: &str = "zz-kraft.conf";
 /// The start of the path of a node's variables. Root reads them, and Kafka's user may own `/etc/kafka`.
 pub const VARIABLES_PREFIX: &str = "/etc/default/kafka-node-";
+/// The directory of the nodes' configuration files.
+pub(super) const CONFIG_DIRECTORY: &str = "/etc/kafka";
 /// The directory with the program of kraft-bridge controllers.
 pub(super) const BRIDGE_HOME: &str = "/opt/kraft-bridge";
 
@@ -290,7 +292,7 @@ impl Definition {
 }
 
 fn node_file(node: NodeId, suffix: &str) -> PathBuf {
-    format!("/etc/kafka/node-{node}{suffix}").into()
+    format!("{CONFIG_DIRECTORY}/node-{node}{suffix}").into()
 }
 
 /// Returns the path of a node's copy of a file. A broker must not choose where root writes.

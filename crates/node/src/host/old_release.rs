@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use anyhow::ensure;
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_files::user::nearest_existing;
 use kraft_bridge_protocol::{NodeId, properties};
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::class_path::expand;
 use super::environment::{self, starts_with_any};
 use super::ledger::{File, Kind, Ledger};
-use super::model::{Broker, Definition, Software, copy_of};
+use super::model::{Broker, CONFIG_DIRECTORY, Definition, Software, copy_of};
 use super::superseded::with_mark;
 use super::survey::read_as_broker;
 use crate::kafka::jvm::AGENTS;
@@ -158,6 +159,18 @@ impl Definition {
             .is_some_and(|release| self.directory().starts_with(&release.home))
     }
 
+    /// Fails if the node's own files would be written to the old release, through a link.
+    pub(super) fn require_lasting_config(&self) -> anyhow::Result<()> {
+        let directory = CONFIG_DIRECTORY;
+        ensure!(
+            self.left_release()
+                .is_none_or(|release| !release.is_needed_for(directory.as_ref())),
+            "{directory} leads into the old release, but will hold the new settings; replace that link with a copy: \
+             `cp -a {directory}/. {directory}.new && rm {directory} && mv {directory}.new {directory}`"
+        );
+        Ok(())
+    }
+
     /// Returns the path that replaces one of the old process; `None` if it stays.
     pub(super) fn moved(&self, path: &Path) -> Option<PathBuf> {
         let has_left = self.left_release().is_some();
@@ -241,6 +254,7 @@ impl Definition {
         let file = Properties::decode(&self.path(".properties"), &self.config.0)?;
         let relative = references::stores(&settings).into_iter().chain(log_dirs(&file)?);
         let mut paths = BTreeSet::from_iter(relative.map(|path| self.directory().join(path)));
+        paths.insert(self.path(".properties"));
 
         // An option can also name a file relative to the working directory.
         let words = environment::options(variables).flat_map(|option| option.split(['=', ':', ',']));
