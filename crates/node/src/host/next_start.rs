@@ -60,6 +60,11 @@ impl CheckNextStart {
         };
         next.in_old_release = resolved.paths_in_old_release(definition)?;
 
+        // Another tool may have restored the old files, among them an init script that stops every node of the host.
+        if !self.is_dry_run {
+            ledger.mark(unit, &resolved.marks)?;
+        }
+
         // The operator may have moved the command from the drop-in to the unit.
         let needs_drop_in = next.missing_command.is_some()
             || Properties::of(unit)?.files().any(|path| path.ends_with(DROP_IN));

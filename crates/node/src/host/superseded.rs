@@ -11,6 +11,7 @@ use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_files::atomic_file::{FileError, parent};
 use kraft_bridge_files::handle::{self, OFlags};
 use kraft_bridge_protocol::properties;
+use kraft_bridge_protocol::text::shell_quoted;
 
 use super::environment;
 use super::model::{DROP_IN, Definition, VARIABLES_PREFIX, drop_in};
@@ -88,8 +89,16 @@ pub(super) fn marks(
     // Run by hand, it would stop every Kafka process of the host, and start the old release.
     let init_script = Path::new("/etc/init.d").join(name);
     if Script::read(&init_script).is_some_and(|script| script.is_shell()) {
-        let lines =
-            format!("[ \"$PPID\" = 1 ] || exec systemctl \"$@\" {unit} # {TOKEN} systemd runs Kafka.\n");
+        let advice = if shown.get("SourcePath").is_empty() {
+            "systemd runs Kafka"
+        } else {
+            "systemd runs Kafka, but generates its unit from this file. Do not delete it"
+        };
+        // The unit itself still runs the script if it has lost its drop-in, and must not wait for its own job.
+        let (group, unit) = (shell_quoted(&format!("/{unit}")), shell_quoted(unit));
+        let lines = format!(
+            "grep -qsF {group} /proc/self/cgroup || exec systemctl \"$@\" {unit} # {TOKEN} {advice}.\n"
+        );
         marks.push(Mark {
             path: init_script,
             lines,
