@@ -423,6 +423,8 @@ impl<'a> Driver<'a> {
             _ => return Ok((None, ending)),
         };
         self.restore_definitions()?;
+        // The operator may have followed the fix since an earlier step has reported it.
+        self.console.findings.forget(&[Code::OldReleaseNeeded]);
         self.check_next_starts(|node| !uses_zookeeper || node.broker.is_some())?;
         if let Some(problem) = self.console.findings.take_failure() {
             let failed = Ending::Failed {
