@@ -42,7 +42,7 @@ macro_rules! hosts { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "correct the cause, and run the command again",
         is_inconclusive: true;
     LogsMoved = "logs-moved", Warning,
-        summary: "a broker writes its application logs to the directory of the old release",
+        summary: "a broker writes its application logs or its GC log to the directory of the old release",
         impact: "the new release logs to /var/log, and a log shipper that reads the old directory gets no more lines",
         fix: "add the new directory to any log shipper and rotation. To choose another one, set LOG_DIR in the unit, \
             restart the broker, and run `kraft-bridge plan --refresh PLAN`";

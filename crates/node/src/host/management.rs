@@ -20,7 +20,7 @@ const TOOLS: [Tool; 5] = [
     Tool {
         name: "Ansible",
         paths: &[],
-        phrases: &["ansible managed", "managed by ansible"],
+        phrases: &["ansible managed", "by ansible"],
         locks: &[],
     },
     Tool {
@@ -86,6 +86,7 @@ mod tests {
             find(header, |path| path == "/etc/salt/minion"),
             ["Puppet", "Salt"]
         );
+        assert_eq!(find("# Maintained by Ansible", |_| false), ["Ansible"]);
         assert_eq!(
             find(header, |path| path.ends_with("agent_disabled.lock")),
             [""; 0]

@@ -253,7 +253,8 @@ impl Process {
         ensure!(
             !self.is_in_session(),
             "it runs in a login session, so systemd cannot stop it. If a service starts it with `su`, pam_systemd has \
-             moved it there: replace `su` with `runuser -u USER --`, and restart the service. Otherwise, {fix}"
+             moved it there: replace `su -l USER -c` with `runuser -u USER -- bash -lc`, which also reads the \
+             user's profile, or `su USER -c` with `runuser -u USER -- sh -c`, and restart the service. Otherwise, {fix}"
         );
         let unit = self
             .unit

@@ -116,7 +116,8 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
             script.path.display().to_string()
         });
         unit.doubts.push(format!(
-            "{script} will no longer run, and only its variables, user, directory, umask and file limit are kept"
+            "{script} will no longer run, and only its user, directory, umask, file limit and the current values of its \
+             variables are kept. A profile or another file that it has read will have no effect"
         ));
     }
     for key in KEPT_COMMANDS {

@@ -83,7 +83,7 @@ impl Fleet {
             }
             if let Some(path) = &readiness.moved_logs {
                 let problem = format!(
-                    "the application logs will move from the old release to {}",
+                    "some or all logs will move from the old release to {}",
                     path.display()
                 );
                 findings.push(Code::LogsMoved.at(&host, problem));

@@ -60,6 +60,7 @@ const ADD_SCRIPTS: &str = r"
     printf '#!/bin/sh\nuntil nc -z broker-1 2181; do sleep 1; done\n' | install /dev/stdin /usr/local/bin/await
     printf '#!/bin/sh\nsed -i s/@HOST@/$(hostname)/ /etc/kafka/server.properties\n' | install /dev/stdin /usr/local/bin/render
     sed -i '/^ExecStart=/i ExecStartPre=/usr/local/bin/await\nExecStartPre=/usr/local/bin/render' /etc/systemd/system/kafka.service
+    sed -i '/^ExecStart=/i ReadOnlyPaths=/opt/kafka/config' /etc/systemd/system/kafka.service
     systemctl daemon-reload";
 
 const LAYOUT: &str = r#"package example; public class Layout extends org.apache.log4j.PatternLayout {
@@ -101,10 +102,12 @@ fn hosts_survive_the_ordinary_actions_of_their_owner() {
     assert!(!output.contains("old-release-needed"));
     assert_last_check_asks_systemd(&cluster);
 
+    assert_marks_name_successors(&cluster);
     cluster.run(ROLE, "grep edited /etc/kafka/node-3002.d/config/jaas.conf");
     assert_controller_is_restricted_and_scraped(&cluster);
     assert_init_script_restarts_only_the_broker(&cluster);
     assert_old_release_is_not_needed(&cluster);
+    assert_next_upgrade_follows_the_guide(&cluster);
     cluster.assert_migrated();
     assert_no_loss(load);
 }
@@ -126,6 +129,7 @@ fn assert_login_session_is_named(cluster: &Cluster, plan: &str) {
 
 fn plan_with_scripts(cluster: &Cluster, plan: &str) {
     cluster.run(ROLE, ADD_SCRIPTS);
+    cluster.run(TUTORIAL, "ln -sT /home/kafka/kafka/config /etc/kafka");
     let (status, output) = cluster.try_kraft_bridge(plan);
     assert_eq!(status, Some(1));
     for expected in [
@@ -134,14 +138,17 @@ fn plan_with_scripts(cluster: &Cluster, plan: &str) {
         "ExecStartPre=/usr/local/bin/render will still run, and names server.properties",
         "Puppet seems to manage the host",
         "will move from the old release to /var/log/kafka",
+        "Kafka needs /opt/kafka/config, which depends on the old release",
         "pause any configuration management",
     ] {
         assert_contains(&output, expected);
     }
 
+    let (_, advice) = output.split_once("replace that link with a copy: `").unwrap();
+    cluster.run(TUTORIAL, advice.split('`').next().unwrap());
     cluster.run(
         ROLE,
-        "sed -i '/local.bin/d' /etc/systemd/system/kafka.service && systemctl daemon-reload",
+        "sed -i '/local.bin/d; /^ReadOnlyPaths/d' /etc/systemd/system/kafka.service && systemctl daemon-reload",
     );
     let output = cluster.kraft_bridge("plan --refresh plan --accept unit-needs-review");
     assert_contains(&output, "kafka.service will still run ExecStartPre=/bin/true");
@@ -194,6 +201,7 @@ fn assert_marks_name_successors(cluster: &Cluster) {
 fn apply_after_puppet(cluster: &Cluster) -> String {
     let puppet = "rm -r /etc/systemd/system/kafka.service.d && cat /root/server.properties >/etc/kafka/server.properties";
     cluster.run(ROLE, puppet);
+    cluster.run(INIT_SCRIPT, "sed -i /SUPERSEDED/d /etc/init.d/kafka");
     let (status, output) = cluster.try_kraft_bridge(&format!("{APPLY} --yes"));
     assert_eq!(status, Some(1));
     assert_contains(&output, "error[next-start-differs]");
@@ -241,7 +249,10 @@ fn assert_init_script_restarts_only_the_broker(cluster: &Cluster) {
     let [broker, controller] = nodes();
     cluster.run(
         INIT_SCRIPT,
-        "sed -i s/-Xmx320m/-Xmx336m/ /etc/default/kafka-node-2 && /etc/init.d/kafka restart",
+        // A service runs the script, as it does for a timer.
+        "sed -i s/-Xmx320m/-Xmx336m/ /etc/default/kafka-node-2
+        printf '%s\\n' '[Service]' Type=oneshot 'ExecStart=/etc/init.d/kafka restart' >/run/systemd/system/nightly.service
+        systemctl daemon-reload && systemctl start nightly",
     );
     cluster.wait_for_brokers();
 
@@ -274,4 +285,25 @@ fn assert_old_release_is_not_needed(cluster: &Cluster) {
         let script = format!("grep -q '{line}.*Kafka version: {KAFKA_NEWEST}' /var/log/kafka/server.log");
         cluster.hosts.wait_until(host, &script).unwrap();
     }
+}
+
+/// The next release is the same one in another directory.
+fn assert_next_upgrade_follows_the_guide(cluster: &Cluster) {
+    let guide = include_str!("../../../../../docs/guides/after-migration.md");
+    let replacement = guide.lines().find(|line| line.contains("xargs sed")).unwrap();
+    let replacement = replacement.replace("sudo ", "").replace("VERSION", "next");
+    cluster.run(
+        ROLE,
+        &format!("cp -a /opt/kafka_2.13-{KAFKA_NEWEST} /opt/kafka_2.13-next && {replacement} && systemctl daemon-reload"),
+    );
+    for (unit, port) in [(CONTROLLER_UNIT, 9093), ("kafka", 9092)] {
+        cluster.run(ROLE, &format!("systemctl restart {unit}"));
+        cluster.wait_for_listener(ROLE, port);
+        let pid = cluster.property(ROLE, unit, "MainPID");
+        cluster.run(
+            ROLE,
+            &format!("grep -qF /opt/kafka_2.13-next/ /proc/{pid}/cmdline"),
+        );
+    }
+    cluster.wait_for_brokers();
 }
