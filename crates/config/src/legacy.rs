@@ -16,6 +16,8 @@ use crate::{ConfigError, Properties, SaslMechanism, protocol_for_listener_name};
 
 /// The listener of a broker that sets none.
 pub const DEFAULT_LISTENER: &str = "PLAINTEXT://:9092";
+/// The keys that set `listeners` and `advertised.listeners` before Kafka 3.0.
+pub const OLD_ADDRESSES: [&str; 4] = [ADVERTISED_HOST_NAME, ADVERTISED_PORT, HOST_NAME, "port"];
 
 /// Returns `reserved.broker.max.id`, above which the generated ids begin.
 pub fn configured_id_max(file: &Properties) -> i32 {

@@ -5,6 +5,7 @@
 
 use kraft_bridge_config::environment::{is_image_key, is_script_key};
 use kraft_bridge_config::keys::CONFIG_PROVIDERS;
+use kraft_bridge_config::legacy::OLD_ADDRESSES;
 use kraft_bridge_controller::{is_broker_config, is_topic_config};
 use kraft_bridge_diagnostics::{Code, Severity};
 
@@ -100,6 +101,8 @@ pub(super) fn unknown_configs<'a>(
             !is_broker_config(key, target.release)
                 && !is_script_key(key)
                 && !is_image_key(key)
+                // The checks of the new file require the listeners that replace them.
+                && !OLD_ADDRESSES.contains(key)
                 && !EXPECTED_IN_FILE.iter().any(|prefix| key.starts_with(prefix))
         }
     })

@@ -7,6 +7,7 @@ use kraft_bridge_config::keys::{
     PRINCIPAL_BUILDER_CLASS, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SASL_MECHANISM_CONTROLLER_PROTOCOL,
     SASL_MECHANISM_INTER_BROKER_PROTOCOL, SSL_CLIENT_AUTH, SUPER_USERS,
 };
+use kraft_bridge_config::legacy::OLD_ADDRESSES;
 use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
@@ -30,8 +31,6 @@ pub(super) const NOT_COMPARED: [&str; 26] = [
     "control.plane.listener.name", "inter.broker.listener.name", "security.inter.broker.protocol",
     AUTHORIZER_CLASS_NAME, ALLOW_EVERYONE, SUPER_USERS, KRAFT_BRIDGE_METRICS_ADDRESS,
 ];
-/// The keys that set `listeners` and `advertised.listeners` before Kafka 3.0.
-const OLD_ADDRESSES: [&str; 4] = ["advertised.host.name", "advertised.port", "host.name", "port"];
 /// Keys that only matter while a node connects to KRaft controllers.
 #[rustfmt::skip]
 pub(super) const KRAFT_ONLY: [&str; 8] = [
