@@ -6,7 +6,7 @@ use kraft_bridge_config::keystore::{load_key_store, pem_certificates};
 use kraft_bridge_config::legacy::advertised_endpoints;
 use kraft_bridge_config::tls::covers_host;
 use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, legacy_control_listener};
-use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::is_loopback;
@@ -45,19 +45,7 @@ impl Cluster<'_> {
     /// Returns the findings of `plan` and `preflight`. Once the migration has started, `apply` checks the images.
     pub fn findings(&self, is_started: bool) -> anyhow::Result<Vec<Finding>> {
         let (manifest, mut findings) = (&self.plan.manifest, self.live_findings()?);
-        // The trial needs the permissions and volumes that such a blocker reports as missing, and runs as the user.
-        if !is_started
-            && !findings.iter().any(|it| {
-                matches!(
-                    it.code,
-                    Code::KubernetesPermissionMissing
-                        | Code::StatefulSetUnsupported
-                        | Code::ComposeUnsupported
-                        | Code::DataNotOnVolume
-                        | Code::UserNotConfirmed
-                )
-            })
-        {
+        if !is_started && !findings.iter().any(prevents_trial) {
             findings.extend(self.unusable_images()?);
         }
         findings.extend(
@@ -135,6 +123,18 @@ impl Cluster<'_> {
     }
 }
 
+/// Returns true for a blocker about the permissions, the volumes or the user that a trial needs.
+fn prevents_trial(finding: &Finding) -> bool {
+    let codes = [
+        Code::KubernetesPermissionMissing,
+        Code::StatefulSetUnsupported,
+        Code::ComposeUnsupported,
+        Code::DataNotOnVolume,
+        Code::UserNotConfirmed,
+    ];
+    finding.severity == Severity::Blocker && codes.contains(&finding.code)
+}
+
 fn image_blocker(image: &str, error: &anyhow::Error) -> Finding {
     Code::ImageUnusable.at(image, error_message(error).split_whitespace().join(" "))
 }
@@ -174,6 +174,12 @@ mod tests {
             finding.problem,
             "cannot pull: `docker pull` failed manifest unknown"
         );
+    }
+
+    #[test]
+    fn warning_about_zookeepers_data_does_not_skip_the_trial() {
+        let blocker = Code::DataNotOnVolume.summary_at("service zookeeper");
+        assert!(prevents_trial(&blocker) && !prevents_trial(&blocker.with_severity(Severity::Warning)));
     }
 
     #[test]
