@@ -101,6 +101,7 @@ fn rewrite_block(
         .chain(entries(wanted).map(|(key, _)| key.as_str()));
     let is_spaced = present.last().is_some_and(|it| it.comments.starts_with('\n'));
     let separator = if is_spaced { "\n" } else { "" };
+    let starts_with_empty_line = present.first().is_some_and(|it| it.comments.starts_with('\n'));
     let mut result = String::new();
     for key in keys.unique() {
         let now = present.iter().find(|it| it.key == key).zip(block.value.get(key));
@@ -116,7 +117,14 @@ fn rewrite_block(
                     && merged.get(key) == value
                     && now.is_none_or(|it| !it.0.has_comment()) => {}
             (Some(value), _) => {
-                result += now.or(before).map_or(separator, |(entry, _)| entry.comments);
+                let comments = comments([now, before]).unwrap_or(separator);
+                // The empty line that followed a removed first entry would begin the block.
+                let is_first = result.is_empty() && !starts_with_empty_line;
+                result += if is_first {
+                    comments.trim_start_matches('\n')
+                } else {
+                    comments
+                };
                 result += &match reuse([now, before], value, anchors)? {
                     Some(text) => text,
                     None => encode(&json!({key: value}), indent, now.or(before).map(|it| it.0))?,
@@ -125,6 +133,14 @@ fn rewrite_block(
         }
     }
     Ok(result + trailer)
+}
+
+/// Returns the lines before an entry, with any empty lines that it has lost since its earlier version.
+fn comments<'a>(versions: [Option<Known<'a>>; 2]) -> Option<&'a str> {
+    match versions.map(|version| version.map(|(entry, _)| entry.comments)) {
+        [Some(now), Some(before)] if before.trim_start_matches('\n') == now => Some(before),
+        [now, before] => now.or(before),
+    }
 }
 
 /// Returns the text for a value from an entry's present and earlier versions; `None` if it must be encoded again.

@@ -39,6 +39,17 @@ fn restored_entry_returns_to_its_place_and_a_new_one_is_last() {
 }
 
 #[test]
+fn empty_line_goes_and_returns_with_the_first_entry() {
+    let original = "services:\n  a: 1\n\n  b: 2\n";
+    let removed = rewrite(original, original, &json!({"services": {"b": 2}})).unwrap();
+    assert_eq!(removed, "services:\n  b: 2\n");
+    assert_eq!(
+        rewrite(&removed, original, &yaml::decode(original).unwrap()).unwrap(),
+        original
+    );
+}
+
+#[test]
 fn restored_entry_gets_its_comments_back() {
     let removed = rewrite(FILE, FILE, &json!({"services": {"a": {"image": "new"}}})).unwrap();
     assert!(!removed.contains("second"));
