@@ -18,7 +18,7 @@ use kraft_bridge_protocol::rpc::{
 use serde::{Deserialize, Serialize};
 
 use crate::check::definitions::{Key, history, normalized};
-use crate::check::{Mode, entry, is_critical, is_retention};
+use crate::check::{Mode, entry, is_critical, is_retention, redundancy};
 use crate::document::Document;
 
 /// Stands for a value that a node does not reveal. Like a config provider reference, it cannot be compared.
@@ -271,7 +271,8 @@ impl RunningConfig {
             .chain(self.statics.keys().map(String::as_str))
             .collect();
         let differs = |key: &&str| match (self.statics.get(*key), file.get(key)) {
-            (None, _) => self.would_list(key),
+            // The hand-over omits the settings that have no effect.
+            (None, _) => self.would_list(key) && redundancy(file, key).is_none(),
             (Some(own), _) if own == HIDDEN => false,
             (Some(own), Some(other)) if is_opaque(other) => is_opaque(own) && own != other,
             (Some(own), other) => {
@@ -506,6 +507,13 @@ pub(crate) mod tests {
     fn variable_of_a_start_script_is_no_setting() {
         let file = document("heap.opts=-Xmx1G\njmx.hostname=kafka\nnum.partitions=2");
         assert_eq!(described("").differing_keys(file.values()), ["num.partitions"]);
+    }
+
+    #[test]
+    fn node_without_a_redundant_setting_matches_its_file() {
+        let file = document("tls.type=JKS\nnum.partitions=1");
+        assert!(described("").matches(file.values()));
+        assert!(!described("num.partitions=2").matches(file.values()));
     }
 
     #[test]
