@@ -8,6 +8,7 @@
 
 mod definition;
 mod diff;
+pub(super) mod jaas;
 mod shown;
 #[cfg(test)]
 pub(super) mod tests;

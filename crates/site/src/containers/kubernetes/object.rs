@@ -1,5 +1,6 @@
 //! Accessors for Kubernetes objects. The objects stay JSON, so that fields of any release are preserved.
 
+use kraft_bridge_node::kafka::variables::is_exportable;
 use serde_json::Value;
 
 use crate::containers::json::{entries, items, remove, text};
@@ -153,4 +154,18 @@ pub(super) fn placement(pod: &Value) -> Vec<(&'static str, String)> {
         .filter(|(field, _)| spec.contains(field) || can_look_up(field));
     used.filter_map(|(field, pointer)| Some((field, pod.pointer(pointer)?.as_str()?.to_owned())))
         .collect()
+}
+
+/// Returns the entries of a `container`'s `env` that describe its host, each with the value that it has in `pod`.
+pub(super) fn host_variables(container: &Value, pod: &Value) -> Vec<(Value, String)> {
+    let with_value = |variable: &Value| {
+        let path = &variable["valueFrom"]["fieldRef"]["fieldPath"];
+        // A trial has the pod's host, but not its address.
+        let (_, pointer) = PLACEMENT_FIELDS
+            .iter()
+            .find(|(field, _)| path == field && !field.starts_with("status.podIP"))?;
+        let value = pod.pointer(pointer)?.as_str().filter(|value| !value.is_empty())?;
+        is_exportable(text(&variable["name"])).then(|| (variable.clone(), value.to_owned()))
+    };
+    items(&container["env"]).filter_map(with_value).collect()
 }

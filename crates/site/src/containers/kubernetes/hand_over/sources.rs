@@ -7,12 +7,9 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::values::placeholder;
-use crate::containers::hand_over::{is_secret, new_name};
+use crate::containers::hand_over::{is_secret, jaas, new_name};
 use crate::containers::json::{entries, items, text};
 use crate::containers::kubernetes::object::name;
-
-/// The options of a login module that are not credentials.
-const PUBLIC_OPTIONS: [&str; 4] = ["username", "principal", "keyTab", "serviceName"];
 
 /// One key of a Secret or a ConfigMap.
 #[derive(Clone)]
@@ -79,16 +76,24 @@ impl Sources {
         if let Some(source) = self.all.iter().find(is_same).cloned() {
             return placeholder(&self.variable(&source));
         }
-        match value {
-            _ if !is_secret(name, value) => value.to_owned(),
-            _ if name.contains("JAAS")
-                && self.secret_with(value.as_bytes()).is_none()
-                && has_only_quoted_options(value) =>
-            {
-                self.refer_in_jaas(name, value)
-            }
-            _ => self.credential(name, value),
+        if !is_secret(name, value) {
+            return value.to_owned();
         }
+        let is_split = name.contains("JAAS") && self.secret_with(value.as_bytes()).is_none();
+        let split = is_split.then(|| self.refer_in_jaas(name, value)).flatten();
+        split.unwrap_or_else(|| self.credential(name, value))
+    }
+
+    /// Returns `value` with a placeholder for the current value of each variable that describes the pod's host.
+    pub(super) fn refer_to_host(&mut self, value: String, variables: &[(Value, String)]) -> String {
+        variables.iter().fold(value, |value, (variable, current)| {
+            let name = text(&variable["name"]);
+            let replaced = replace_word(&value, current, &placeholder(name));
+            if replaced != value {
+                self.used.insert(name.to_owned(), variable["valueFrom"].clone());
+            }
+            replaced
+        })
     }
 
     /// Returns the source of a projected volume that has `content` at `path`.
@@ -108,23 +113,14 @@ impl Sources {
         )
     }
 
-    fn refer_in_jaas(&mut self, name: &str, value: &str) -> String {
-        let mut parts = value.split('"').map(str::to_owned).collect_vec();
+    fn refer_in_jaas(&mut self, name: &str, value: &str) -> Option<String> {
         let listener = name
             .strip_prefix("KAFKA_LISTENER_NAME_")
             .and_then(|it| it.split('_').next())
             .unwrap_or("sasl");
-        for index in (1..parts.len()).step_by(2) {
-            let option = parts[index - 1]
-                .trim_end_matches([' ', '='])
-                .split_whitespace()
-                .next_back()
-                .unwrap_or_default();
-            if !PUBLIC_OPTIONS.contains(&option) && !parts[index].is_empty() {
-                parts[index] = self.credential(&format!("{listener}-{option}"), &parts[index]);
-            }
-        }
-        parts.join("\"")
+        jaas::replace_credentials(value, |option| {
+            self.credential(&format!("{listener}-{}", option.name), option.value)
+        })
     }
 
     fn credential(&mut self, name: &str, value: &str) -> String {
@@ -216,16 +212,16 @@ impl Source {
     }
 }
 
-/// Returns true if every credential in a JAAS text is between two plain double quotes, and it has no comment.
-fn has_only_quoted_options(text: &str) -> bool {
-    let outside = text.split('"').step_by(2);
-    let mut values = outside
-        .clone()
-        .flat_map(|it| it.split('=').skip(1))
-        .map(|it| it.trim_start().split([' ', ';', '\n']).next());
-    !text.contains("\\\"")
-        && !outside.clone().any(|it| it.contains('/'))
-        && values.all(|it| matches!(it, Some("" | "true" | "false")))
+/// Replaces each occurrence of `word` that is not a part of a longer name or address.
+fn replace_word(text: &str, word: &str, replacement: &str) -> String {
+    let is_inside = |char: char| char.is_alphanumeric() || ".-_".contains(char);
+    let pieces = text.split(word).collect_vec();
+    let mut result = pieces[0].to_owned();
+    for (before, after) in pieces.iter().tuple_windows() {
+        let is_whole = !before.ends_with(is_inside) && !after.starts_with(is_inside);
+        result.extend([if is_whole { replacement } else { word }, after]);
+    }
+    result
 }
 
 fn unique(name: &str, separator: char, is_free: impl Fn(&str) -> bool) -> String {

@@ -11,10 +11,9 @@ use super::sources::Sources;
 use super::values::{MARK, POD_NAME, Shared, only_variable, share};
 use crate::containers::Cluster;
 use crate::containers::hand_over::{ADVERTISED, Definition, Entrypoint};
-use crate::containers::inspect::jaas_file;
 use crate::containers::json::{entries, items, push, text};
 use crate::containers::kubernetes::manifests::dependencies;
-use crate::containers::kubernetes::object::{named, pod_spec, retain};
+use crate::containers::kubernetes::object::{host_variables, named, pod_spec, retain};
 use crate::containers::kubernetes::state::{ANNOTATION, State};
 use crate::containers::kubernetes::template::{Base, escape, shell};
 use crate::containers::kubernetes::{Role, StatefulSet};
@@ -22,9 +21,6 @@ use crate::containers::variables::Variables;
 
 const SCRATCH_VOLUME: &str = "kafka-scratch";
 const FILES_VOLUME: &str = "kafka-files";
-/// The variable with the content of a JAAS file that the old entrypoint generated.
-const JAAS: &str = "JAAS_CONFIG";
-const JAAS_FILE: &str = "/tmp/jaas.conf";
 
 pub(super) type Definitions = BTreeMap<String, Definition>;
 
@@ -46,6 +42,8 @@ pub(super) struct Builder {
     pub(super) sources: Sources,
     pub(super) script: String,
     pub(super) per_pod: Vec<String>,
+    /// The entries of the original `env` that describe a pod's host, with their current values, by pod.
+    pub(super) hosts: BTreeMap<String, Vec<(Value, String)>>,
 }
 
 impl StatefulSet {
@@ -63,7 +61,12 @@ impl StatefulSet {
                 ..State::default()
             },
         );
+        let mut hosts = BTreeMap::new();
         for (pod, node) in self.members(cluster, role)? {
+            if role == Role::Broker {
+                let live = self.kubectl.get(&format!("pod/{pod}"))?.unwrap_or_default();
+                hosts.insert(pod.clone(), host_variables(self.original_container(), &live));
+            }
             let workload = cluster.final_workload(node)?;
             state.pods.insert(pod.clone(), self.assign(cluster, &workload)?.0);
             let is_read_only = self.original_container()["securityContext"]["readOnlyRootFilesystem"] == true;
@@ -88,6 +91,7 @@ impl StatefulSet {
             sources: Sources::new(pod_spec(&self.original), &objects, name.clone()),
             script: String::new(),
             per_pod: Vec::new(),
+            hosts,
         };
         let old_start = format!(
             "{}{}",
@@ -115,6 +119,7 @@ impl StatefulSet {
             sources,
             script,
             per_pod,
+            ..
         } = builder;
         Ok(Ordinary {
             template: self.with_metadata(role, base),
@@ -161,17 +166,7 @@ impl StatefulSet {
         definition.variables.retain(|name, _| {
             name.starts_with("KAFKA_") || !old.contains(&format!("$({name})")) || values.contains(name)
         });
-        let is_text = |content: &Vec<u8>| str::from_utf8(content).is_ok_and(|text| !text.contains(MARK));
-        let jaas =
-            jaas_file(&definition.variables).filter(|path| definition.files.get(path).is_some_and(is_text));
-        if let Some((path, content)) = jaas.and_then(|path| definition.files.remove_entry(&path)) {
-            for value in definition.variables.values_mut() {
-                *value = value.replace(&*path.to_string_lossy(), JAAS_FILE);
-            }
-            definition
-                .variables
-                .insert(JAAS.to_owned(), String::from_utf8_lossy(&content).into_owned());
-        }
+        definition.embed_jaas();
         definition
     }
 
@@ -217,10 +212,15 @@ impl Builder {
                 variables.push(own.clone());
                 continue;
             }
-            let values = definitions.iter().map(|(pod, it)| {
+            let values = definitions.iter().map(|(pod, definition)| {
+                let host = self.hosts.get(pod).map_or(&[][..], Vec::as_slice);
+                let value = definition
+                    .variables
+                    .get(name)
+                    .map(|value| self.sources.refer(name, value));
                 (
                     pod.as_str(),
-                    it.variables.get(name).map(|it| self.sources.refer(name, it)),
+                    value.map(|value| self.sources.refer_to_host(value, host)),
                 )
             });
             let values = BTreeMap::from_iter(values);
@@ -289,9 +289,7 @@ impl Builder {
 
     /// Adds the image, the user, the command, and the directories that it writes.
     fn add_start(&mut self, definition: &Definition, entrypoint: Entrypoint) {
-        if definition.variables.contains_key(JAAS) {
-            self.script += &format!("printf %s \"${JAAS}\" >{JAAS_FILE}\n");
-        }
+        self.script += &definition.jaas_command();
         if entrypoint == Entrypoint::Confluent && !definition.variables.contains_key(ADVERTISED) {
             // The image presets an empty value, which Kafka rejects.
             self.script += &format!("unset {ADVERTISED}\n");

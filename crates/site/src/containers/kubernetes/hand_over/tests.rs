@@ -7,7 +7,7 @@ use crate::containers::Exec;
 use crate::containers::hand_over::Entrypoint;
 use crate::containers::hand_over::tests::definition;
 use crate::containers::json::items;
-use crate::containers::kubernetes::object::named;
+use crate::containers::kubernetes::object::{host_variables, named};
 use crate::containers::kubernetes::template::Base;
 use crate::containers::kubernetes::tests::platform;
 
@@ -23,6 +23,8 @@ fn build(pods: &[(i32, &str)]) -> Builder {
     ];
     let data = Value::from_iter(data.map(|(key, value)| (key, BASE64_STANDARD.encode(value))));
     let secret = json!({"kind": "Secret", "metadata": {"name": "chart"}, "data": data});
+    let container =
+        json!({"env": [{"name": "HOST_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}}]});
     let mut builder = Builder {
         base: Base {
             spec: json!({}),
@@ -31,6 +33,12 @@ fn build(pods: &[(i32, &str)]) -> Builder {
         sources: Sources::new(&spec, &[secret], "own".to_owned()),
         script: String::new(),
         per_pod: Vec::new(),
+        hosts: [0, 1]
+            .map(|ordinal| {
+                let pod = json!({"status": {"hostIP": format!("198.51.100.{ordinal}")}});
+                (format!("kafka-{ordinal}"), host_variables(&container, &pod))
+            })
+            .into(),
     };
     let mut definitions = Definitions::new();
     for (ordinal, (id, settings)) in pods.iter().enumerate() {
@@ -95,6 +103,31 @@ fn further_pod_does_not_guess_an_external_address() {
         assert_eq!(value("POD_NAME=kafka-2"), None);
         assert_eq!(builder.per_pod[0], "KAFKA_ADVERTISED_LISTENERS");
     }
+}
+
+#[test]
+fn further_pod_advertises_the_address_of_its_own_host() {
+    let builder = build(&[
+        (
+            0,
+            "advertised.listeners=A://198.51.100.0:31090,B://198.51.100.10:1",
+        ),
+        (
+            1,
+            "advertised.listeners=A://198.51.100.1:31091,B://198.51.100.10:1",
+        ),
+    ]);
+
+    assert_eq!(
+        evaluate(
+            &builder,
+            "POD_NAME=kafka-2 HOST_IP=own",
+            "KAFKA_ADVERTISED_LISTENERS"
+        )
+        .unwrap(),
+        "A://own:31092,B://198.51.100.10:1"
+    );
+    assert!(named(&builder.base.container["env"], "HOST_IP")["valueFrom"]["fieldRef"].is_object());
 }
 
 #[test]
