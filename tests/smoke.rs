@@ -51,7 +51,10 @@ fn plan_apply_and_verify_migrate_a_cluster_online() -> anyhow::Result<()> {
         }
         text
     });
-    for part in ["requests with timeout 0: passed", "ZooKeeper is no longer used"] {
+    for part in [
+        "requests with timeout 0: passed",
+        "Kafka no longer uses ZooKeeper, and",
+    ] {
         assert!(applied.contains(part), "{applied}");
     }
     // The controller's sessions were open during the first checks of this run.

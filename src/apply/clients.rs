@@ -1,10 +1,12 @@
 //! The findings about clients that come from the controllers, from ZooKeeper and from the journal.
 
 use kraft_bridge_diagnostics::{Code, Finding, accept, downgrade_blockers};
+use kraft_bridge_observe::cluster::Observer;
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Goal, Timeline};
 use kraft_bridge_plan::{Plan, Program};
+use kraft_bridge_site::ZookeeperUsers;
 
 use super::{Driver, Findings, files};
 use crate::workflows::quorum::{ControllerReports, reports_of_plan};
@@ -57,19 +59,29 @@ pub(super) fn zero_timeouts(plan: &Plan) -> anyhow::Result<Vec<Finding>> {
     Ok(findings)
 }
 
-/// Lists the sessions that remain in ZooKeeper after the migration. Returns the code of the most relevant finding.
-///
-/// # Errors
-///
-/// Fails if the findings cannot be saved.
-pub(super) fn check_sessions(plan: &Plan, findings: &mut Findings) -> anyhow::Result<Option<Code>> {
-    // The controllers' final files have no ZooKeeper settings.
-    let found = zookeeper_sessions::warnings(&Source::for_plan(plan), &ControllerReports::new());
-    let code = zookeeper_sessions::CODES
-        .into_iter()
-        .find(|code| found.iter().any(|it| it.code == *code));
-    findings.forget(&zookeeper_sessions::CODES);
-    findings.replace(zookeeper_sessions::CHECK, found);
-    findings.save()?;
-    Ok(code)
+impl Driver<'_> {
+    /// Lists the sessions that remain in ZooKeeper once Kafka has left it. Adds the findings if `is_reported` is true.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the findings cannot be saved.
+    pub(super) fn check_sessions(&mut self, is_reported: bool) -> anyhow::Result<ZookeeperUsers> {
+        // A server that only counts its connections would include the observer's. A new observer has none yet.
+        self.observer = Observer::new(self.plan)?;
+        // The controllers' final files have no ZooKeeper settings.
+        let found = zookeeper_sessions::warnings(&Source::for_plan(self.plan), &ControllerReports::new());
+        self.sessions = zookeeper_sessions::CODES
+            .into_iter()
+            .find(|code| found.iter().any(|it| it.code == *code));
+        if is_reported {
+            let findings = &mut self.console.findings;
+            findings.forget(&zookeeper_sessions::CODES);
+            findings.replace(zookeeper_sessions::CHECK, found);
+            findings.save()?;
+        }
+        Ok(match self.sessions {
+            Some(Code::ZookeeperInUse) => ZookeeperUsers::Others,
+            _ => ZookeeperUsers::None,
+        })
+    }
 }

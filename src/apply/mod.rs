@@ -54,7 +54,7 @@ use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_site::process::Supervisor;
-use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, Verb};
+use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, Verb, ZookeeperUsers};
 use kraft_bridge_terminal::{Output, plain_text};
 
 use self::console::Console;
@@ -112,6 +112,8 @@ struct Driver<'a> {
     /// The last check or action, if it failed.
     failed: Option<FailedAttempt>,
     watcher: Watcher,
+    /// The result of the last check for other ZooKeeper sessions; `None` if it has not run.
+    sessions: Option<Code>,
 }
 
 /// A failure that the sequencer may retry, and the state that then replaces the attempt's findings.
@@ -177,18 +179,12 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
         }
         _ => Vec::new(),
     };
-    // A server that only counts its connections would include the observer's.
-    drop(driver.observer);
-    let sessions = match ending {
-        Ending::Migrated { .. } => clients::check_sessions(plan, &mut driver.console.findings)?,
-        _ => None,
-    };
     let report = recorder.end(plan, &ending, &driver.console.findings);
     driver.console.print_new_findings();
     out.report_unmatched(&options.newly_accepted, &driver.console.findings.seen());
     let mut summary = Summary::new(&ending, plan, goal, options, report)?;
     summary.add_findings(&driver.console.findings.seen());
-    summary.sessions = sessions;
+    summary.sessions = driver.sessions;
     summary.other_files = other_files;
     summary.deliverables = deliverables;
     summary.has_stopped_clients = driver.guards.has_stopped_clients;
@@ -251,6 +247,7 @@ impl<'a> Driver<'a> {
             validations: Validations::default(),
             failed: None,
             watcher: Watcher::default(),
+            sessions: None,
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?
                 .awaiting_parity(),
@@ -435,7 +432,12 @@ impl<'a> Driver<'a> {
             };
             return Ok((None, failed));
         }
-        let deliverables = self.site.finish(uses_zookeeper)?;
+        let users = if uses_zookeeper {
+            ZookeeperUsers::Kafka
+        } else {
+            self.check_sessions(matches!(ending, Ending::Migrated { .. }))?
+        };
+        let deliverables = self.site.finish(users)?;
         if let Some(changes) = deliverables.as_ref().and_then(|files| files.hosts.as_ref()) {
             atomic_file::replace(&files::changed_paths(self.plan), changes.to_string().as_bytes())?;
         }

@@ -220,7 +220,7 @@ impl<'a> Summary<'a> {
         };
         let zookeeper = match self.sessions {
             Some(Code::ZookeeperSessionsChecked) => {
-                "ZooKeeper is no longer used: a new check after the last step found no other session"
+                "Kafka no longer uses ZooKeeper, and a new check after the last step found no other session"
             }
             Some(Code::ZookeeperInUse) => "other applications still use ZooKeeper; see the warning above",
             _ => "Kafka no longer uses ZooKeeper; whether other applications do was not checked",

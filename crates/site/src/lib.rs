@@ -97,7 +97,7 @@ pub trait Site {
     }
 
     /// Writes the final definitions once a run has reached its goal; `None` if the operator maintains them.
-    fn finish(&self, _uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
+    fn finish(&self, _users: ZookeeperUsers) -> anyhow::Result<Option<Deliverables>> {
         Ok(None)
     }
 
@@ -120,6 +120,17 @@ pub trait Site {
     fn has_copied_data(&self, _broker: NodeId) -> bool {
         false
     }
+}
+
+/// The clients of ZooKeeper at the end of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ZookeeperUsers {
+    /// The brokers, after a rollback or a revert.
+    Kafka,
+    /// Other applications, which have sessions.
+    Others,
+    /// No client is known.
+    None,
 }
 
 /// The properties in which the sites differ.

@@ -15,6 +15,7 @@ use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_site::Placement;
+use kraft_bridge_site::containers::compose::is_port_taken;
 use kraft_bridge_site::containers::deployment::config_of;
 use kraft_bridge_site::containers::images::{ImageChoice, Images};
 use kraft_bridge_site::containers::inspect::Inspected;
@@ -138,6 +139,13 @@ fn complete_request(
             .location
             .platform()
             .controllers(&ids, port, &deployment.brokers)?;
+        if deployment.location.platform().has_host_network() {
+            for endpoint in options.controllers.values_mut() {
+                while !ports.insert(endpoint.port) || is_port_taken(endpoint.port) {
+                    endpoint.port = free_port(&ports)?;
+                }
+            }
+        }
     }
     Ok(files)
 }

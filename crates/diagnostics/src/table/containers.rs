@@ -69,8 +69,13 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "the new definition has a copy of a secret or file that the old image's scripts provided",
         impact: "a new password or a renewed certificate at its origin no longer reaches the node",
         fix: "change the copy too, in kafka-private or in the Secret; or point the setting at the origin";
+    ComposeFeatureLost = "compose-feature-lost", Warning,
+        summary: "a part of a broker's definition has no equivalent after the migration",
+        impact: "the cluster keeps its current settings, but a later start or change no longer has the same effect",
+        fix: "if you rely on it, add a replacement to the Compose file after the hand-over";
     ZookeeperStillReferenced = "zookeeper-still-referenced", Warning,
         summary: "a container's definition still refers to ZooKeeper",
-        impact: "it reads outdated metadata, and may fail once ZooKeeper is stopped",
-        fix: "configure it with the brokers' addresses before you stop ZooKeeper";
+        impact: "Kafka's metadata in ZooKeeper is outdated, and the container may fail once ZooKeeper is stopped",
+        fix: "if it reads that metadata, configure it with the brokers' addresses. If it has its own data in \
+            ZooKeeper, keep ZooKeeper running";
 } } }

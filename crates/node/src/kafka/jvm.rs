@@ -48,7 +48,8 @@ const NOT_COMPARED: [&str; 7] = [
 pub(crate) const REMOVED: [&str; 7] = ["CMS", "ConcMarkSweep", "ParNew", "PermSize", "GCLog", "+Print", "-Print"];
 /// The option that a node gets in Compose, until a rollback restores its original definition.
 pub const NO_DNS_CACHE: &str = "-Dsun.net.inetaddr.ttl=0";
-pub(crate) const AGENTS: [&str; 3] = ["-javaagent:", "-agentpath:", "-agentlib:"];
+/// Prefixes of the options that load an agent.
+pub const AGENTS: [&str; 3] = ["-javaagent:", "-agentpath:", "-agentlib:"];
 pub(crate) const LOG_DIR: &str = "-Dkafka.logs.dir=";
 /// The end of the log directory that Kafka's start script chooses inside the installation.
 const LOG_DIR_DEFAULT: &str = "/../logs";

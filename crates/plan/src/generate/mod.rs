@@ -49,6 +49,7 @@ pub use self::broker::BrokerFile;
 pub use self::clients::take_trust;
 pub use self::metrics::DEFAULT_METRICS;
 pub use self::order::{Order, TESTED_PAIRS};
+pub use self::quorum::USER_PREFIX;
 use self::quorum::{Listener, Quorum};
 pub use self::refresh::{Changes, Draft, log_dir_pattern};
 use self::releases::Releases;

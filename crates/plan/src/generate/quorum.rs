@@ -25,7 +25,7 @@ use crate::document::Document;
 use crate::{Manifest, Method, Stage};
 
 /// The start of the name of the generated user.
-pub(super) const USER_PREFIX: &str = "kraft-node-";
+pub const USER_PREFIX: &str = "kraft-node-";
 
 /// The name and the credentials of the controller listener.
 #[derive(Clone, Debug)]

@@ -11,7 +11,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::users::DeclaredUser;
 use super::{Broker, Cluster, Exec, Workload};
-use crate::Deliverables;
+use crate::{Deliverables, ZookeeperUsers};
 
 /// A container that runs, and may be a broker.
 pub struct Candidate {
@@ -27,6 +27,10 @@ pub struct Candidate {
     pub(crate) values: BTreeMap<String, String>,
     /// The mount points whose content outlives the container, and that the new container also gets.
     pub(crate) volumes: Vec<PathBuf>,
+    /// Those of `volumes` that have no name. The hand-over keeps only the ones with a log directory.
+    pub(crate) anonymous_volumes: Vec<PathBuf>,
+    /// True if it has the addresses of a host that it cannot leave.
+    pub(crate) has_host_network: bool,
     /// The values that the platform passes to it and that differ on another host, each after the name of its source.
     pub(crate) placement: Vec<(&'static str, String)>,
     /// True if a rollback started it with the image and the settings of the user's own definition.
@@ -47,6 +51,11 @@ pub struct TaskContainer {
 pub trait Platform: Sync {
     /// Returns true if all containers run on one machine.
     fn has_one_clock(&self) -> bool {
+        false
+    }
+
+    /// Returns true if all containers share the network of one host, and therefore its ports.
+    fn has_host_network(&self) -> bool {
         false
     }
 
@@ -119,5 +128,5 @@ pub trait Platform: Sync {
     ) -> anyhow::Result<(String, Vec<Finding>)>;
 
     /// Removes what only a run needs, once it has reached its goal. Restarts no node.
-    fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables>;
+    fn finish(&self, cluster: &Cluster<'_>, users: ZookeeperUsers) -> anyhow::Result<Deliverables>;
 }

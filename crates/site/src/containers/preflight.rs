@@ -54,7 +54,7 @@ impl Cluster<'_> {
                 .filter_map(|node| self.unnamed_controller(node)),
         );
         findings.extend(self.unconfirmed_code());
-        if manifest.method == Method::Online {
+        if manifest.method == Method::Online && !self.platform().has_host_network() {
             // The checks of the files report an invalid one.
             let file = |node| self.plan.load_config(node, Stage::Migration).ok();
             findings.extend(

@@ -17,7 +17,7 @@ use super::check::{check_workload, validate_workloads};
 use super::{Cluster, Deliverables, Deployment, Location, Workload};
 use crate::hook::Hosts;
 use crate::process::{concurrently, require_all};
-use crate::{Capabilities, Exchange, PerNode, Service, Site, Verb, files};
+use crate::{Capabilities, Exchange, PerNode, Service, Site, Verb, ZookeeperUsers, files};
 
 /// The number of containers in which a task is tried, because a pod can be deleted at any time.
 const ATTEMPTS_MAX: usize = 4;
@@ -223,9 +223,9 @@ impl Site for Containers<'_> {
         self.cluster().check_hand_over(&nodes.collect_vec())
     }
 
-    fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
+    fn finish(&self, users: ZookeeperUsers) -> anyhow::Result<Option<Deliverables>> {
         let cluster = self.cluster();
-        cluster.platform().finish(&cluster, uses_zookeeper).map(Some).context(
+        cluster.platform().finish(&cluster, users).map(Some).context(
             "all steps have succeeded, but the definitions of the containers are not final; run the command again",
         )
     }

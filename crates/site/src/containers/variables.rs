@@ -4,7 +4,7 @@
 //! can read it.
 
 use itertools::Itertools;
-use kraft_bridge_node::kafka::jvm::{DEFAULT_TUNING, NO_DNS_CACHE};
+use kraft_bridge_node::kafka::jvm::{AGENTS, DEFAULT_TUNING, NO_DNS_CACHE};
 use kraft_bridge_node::kafka::variables::{
     self, HEAP, JMX_PORT, RMI_HOST, TUNING, controller_heap, is_exportable, is_modern, joined_options,
 };
@@ -117,6 +117,21 @@ pub(super) fn for_node(broker: &Variables, is_broker: bool) -> Variables {
     let carried = variables.keys().filter(|name| is_inheritable(name)).join(",");
     variables.insert(CARRIED.to_owned(), carried);
     variables
+}
+
+/// Removes JMX and the agents, whose ports a broker in the same network has taken.
+pub(super) fn close_ports(variables: &mut Variables) {
+    variables.retain(|name, _| name != JMX && name != "JMX_PORT");
+    for (_, options) in variables
+        .iter_mut()
+        .filter(|(name, _)| name.ends_with("_OPTS") || name.ends_with("_OPTIONS"))
+    {
+        let is_agent = |option: &str| AGENTS.iter().any(|prefix| option.starts_with(prefix));
+        *options = options
+            .split_whitespace()
+            .filter(|option| !is_agent(option))
+            .join(" ");
+    }
 }
 
 /// Disables Java's DNS cache, unless the user has configured it. Docker reuses addresses, so a cached one can lead to

@@ -79,7 +79,11 @@ impl<'a> Cluster<'a> {
         let is_rendered =
             properties::decode(&config).is_ok_and(|settings| settings == broker.origin.settings);
         let mut environment = environment(broker, program, is_broker);
-        if !matches!(self.deployment.location, Location::StatefulSet(_)) {
+        if self.platform().has_host_network() {
+            if !is_broker {
+                variables::close_ports(&mut environment);
+            }
+        } else if !matches!(self.deployment.location, Location::StatefulSet(_)) {
             variables::disable_dns_cache(&mut environment);
         }
         Ok(Workload {

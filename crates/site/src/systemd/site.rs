@@ -22,7 +22,7 @@ use super::{Fleet, HostChanges, open};
 use crate::files::{copy_of, read};
 use crate::hook::Hosts;
 use crate::process::{concurrently, on_threads, require_all};
-use crate::{Capabilities, Deliverables, Exchange, PerNode, Service, Site, Verb};
+use crate::{Capabilities, Deliverables, Exchange, PerNode, Service, Site, Verb, ZookeeperUsers};
 
 /// The units of a plan.
 pub(crate) struct Systemd<'a> {
@@ -262,8 +262,8 @@ impl Site for Systemd<'_> {
     }
 
     /// A lost host, which can be the reason for a rollback, is only reported.
-    fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
-        let plan = self.hosts.plan;
+    fn finish(&self, users: ZookeeperUsers) -> anyhow::Result<Option<Deliverables>> {
+        let (plan, uses_zookeeper) = (self.hosts.plan, users == ZookeeperUsers::Kafka);
         let results = concurrently(&plan.manifest.nodes, |node| {
             let (remote, stop) = self.fleet.place(plan, node)?;
             let task = Finish {

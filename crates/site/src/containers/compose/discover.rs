@@ -84,6 +84,13 @@ pub(super) fn candidates(project: &Project) -> anyhow::Result<Vec<Candidate>> {
             user: DeclaredUser::of_container(&container.image, &container.config, &container.host_config),
             variables,
             values: declared_values(&container),
+            anonymous_volumes: Vec::from_iter(
+                mounts
+                    .iter()
+                    .filter(|mount| mount.is_anonymous())
+                    .map(|mount| mount.destination.clone()),
+            ),
+            has_host_network: project.network.is_host(),
             volumes: mounts.into_iter().map(|mount| mount.destination).collect(),
             placement: Vec::new(),
             // A rollback starts such a service from that definition.

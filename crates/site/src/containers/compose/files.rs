@@ -10,7 +10,8 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_files::private::FILE_MODE;
 use serde_json::Value;
 
-use super::{Project, definition, text};
+use super::{Project, broker_services, definition, extends, text};
+use crate::containers::Cluster;
 use crate::containers::exec::{COMMAND_TIMEOUT, output};
 use crate::containers::json::entries;
 use crate::containers::yaml;
@@ -24,6 +25,9 @@ const LAST_WRITTEN: &str = "last-written";
 pub(super) struct ComposeFiles<'a> {
     pub(super) project: &'a Project,
     pub(super) texts: Vec<String>,
+    /// The content of `texts`.
+    decoded: Vec<Value>,
+    /// The documents that mean the same as `texts`, but may have expanded `extends`.
     unedited: Vec<Value>,
     pub(super) documents: Vec<Value>,
 }
@@ -39,6 +43,16 @@ pub(super) enum WriteOrder {
 impl Project {
     pub(super) fn read(&self) -> anyhow::Result<ComposeFiles<'_>> {
         self.read_from(&self.files)
+    }
+
+    /// Reads the files for an edit of a cluster's brokers, which first get their whole definitions.
+    pub(super) fn edit(&self, cluster: &Cluster<'_>) -> anyhow::Result<ComposeFiles<'_>> {
+        let mut files = self.read()?;
+        for document in &mut files.documents {
+            extends::expand(document, &broker_services(cluster), &self.directory)?;
+        }
+        files.unedited.clone_from(&files.documents);
+        Ok(files)
     }
 
     /// Returns the documents after this plan's last edit; none before its first.
@@ -77,6 +91,7 @@ impl Project {
         Ok(ComposeFiles {
             project: self,
             texts,
+            decoded: documents.clone(),
             unedited: documents.clone(),
             documents,
         })
@@ -170,12 +185,6 @@ impl ComposeFiles<'_> {
         }
     }
 
-    pub(super) fn remove_services(&mut self, services: &[&str]) {
-        for document in &mut self.documents {
-            definition::remove_services(document, services);
-        }
-    }
-
     pub(super) fn is_managed(&self, service: &str) -> bool {
         self.parts(service).any(definition::is_managed)
     }
@@ -224,10 +233,18 @@ impl ComposeFiles<'_> {
             .collect()
     }
 
+    /// Returns the documents before this plan's first edit.
+    pub(super) fn originals(&self) -> anyhow::Result<Vec<Value>> {
+        self.original_texts()?
+            .iter()
+            .map(|text| yaml::decode(text))
+            .collect()
+    }
+
     pub(super) fn new_texts(&self) -> anyhow::Result<Vec<String>> {
         let mut texts = self.texts.clone();
         for (index, (text, original)) in texts.iter_mut().zip(self.original_texts()?).enumerate() {
-            if self.documents[index] != self.unedited[index] {
+            if self.documents[index] != self.decoded[index] {
                 *text = text::rewrite(text, &original, &self.documents[index])?;
             }
         }

@@ -14,8 +14,8 @@ use super::definition::{holds_data, is_private, target};
 use super::engine::Mount;
 use super::files::ComposeFiles;
 use super::idle::{Attachment, create};
-use super::ordinary::{self, SECRETS_DIRECTORY};
-use super::{Project, environment, service_name, volumes, zookeeper};
+use super::ordinary::{self, Ordinary, SECRETS_DIRECTORY};
+use super::{Project, environment, password, service_name, volumes, zookeeper};
 use crate::containers::Cluster;
 use crate::containers::hand_over::{DATA_VOLUME, Definition, diff};
 use crate::containers::json::{entries, items, strings, text};
@@ -28,38 +28,42 @@ const GITIGNORE: &[u8] = b"*\n!*/\n!.gitignore\n!*.env.example\n";
 
 /// Gives a node its ordinary definition, and writes its secrets.
 pub(super) fn apply(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, node: NodeId) -> anyhow::Result<()> {
-    let (_, private, _) = ordinary::edit(cluster, files, node, cluster.entrypoint()?)?;
-    write_private(&files.project.directory, &private)
+    let (project, ordinary) = (
+        files.project,
+        ordinary::edit(cluster, files, node, cluster.entrypoint()?)?,
+    );
+    if let Some(password) = &ordinary.password {
+        password::store(project, &ordinary.definition.image, password)?;
+    }
+    write_private(&project.directory, &ordinary.private)
 }
 
-/// Tries the services of `nodes`, and returns the diff of the Compose files since before the migration.
+/// Tries the services of `nodes`, and returns the diff of the Compose files since before the migration. The reasons
+/// for the removed variables follow it.
 pub(super) fn try_all(
     project: &Project,
     cluster: &Cluster<'_>,
     nodes: &[NodeId],
 ) -> anyhow::Result<(String, Vec<Finding>)> {
-    let (mut files, entrypoint, mut definitions) = (project.read()?, cluster.entrypoint()?, Vec::new());
+    let (mut files, entrypoint, mut services) = (project.edit(cluster)?, cluster.entrypoint()?, Vec::new());
     // Unlike `/tmp`, this directory is also visible to an engine that is confined.
     let scratch =
         tempfile::tempdir_in(project.private_directory()?).context("cannot create a temporary directory")?;
     let mut findings = volumes::check(project, cluster)?;
     for &node in nodes {
-        if !files.is_handed_over(service_name(cluster, node)?) {
-            let (definition, private, finding) = ordinary::edit(cluster, &mut files, node, entrypoint)?;
-            write_private(scratch.path(), &private)?;
-            definitions.push(definition);
-            findings.extend(finding);
+        let service = service_name(cluster, node)?;
+        if !files.is_handed_over(&service) {
+            let mut ordinary = ordinary::edit(cluster, &mut files, node, entrypoint)?;
+            write_private(scratch.path(), &ordinary.private)?;
+            findings.append(&mut ordinary.findings);
+            services.push((service, ordinary));
         }
     }
-    files.remove_services(&zookeeper::ensemble(cluster, &files)?);
+    zookeeper::retire(cluster, &mut files, false)?;
     let texts = files.new_texts()?;
     let mut drafts = texts.clone();
-    for definition in &definitions {
-        let path = format!(
-            "./{SECRETS_DIRECTORY}/{}/{}",
-            project.name,
-            service_name(cluster, definition.node)?
-        );
+    for (service, _) in &services {
+        let path = format!("./{SECRETS_DIRECTORY}/{}/{service}", project.name);
         for draft in &mut drafts {
             for end in [".env", "/"] {
                 *draft = draft.replace(
@@ -70,32 +74,32 @@ pub(super) fn try_all(
         }
     }
     let resolved = project.resolve_texts(&drafts)?;
-    require_all(concurrently(&definitions, |it| {
-        try_service(
-            project,
-            cluster,
-            it,
-            &resolved["services"][service_name(cluster, it.node)?],
-        )
+    require_all(concurrently(&services, |(service, ordinary)| {
+        try_service(project, cluster, ordinary, &resolved["services"][service])
     }))?;
     let diffs = itertools::izip!(&project.files, files.original_texts()?, &texts);
-    Ok((
-        diffs
-            .map(|(path, old, new)| diff(&path.to_string_lossy(), &old, new))
-            .collect(),
-        findings,
-    ))
+    let diffs = diffs.map(|(path, old, new)| diff(&path.to_string_lossy(), &old, new));
+    let removed = services.into_iter().map(|(_, ordinary)| ordinary.removed);
+    Ok((diffs.chain(removed).collect(), findings))
 }
 
 /// Runs a resolved `service` without a network and without its data.
 fn try_service(
     project: &Project,
     cluster: &Cluster<'_>,
-    definition: &Definition,
+    ordinary: &Ordinary,
     service: &Value,
 ) -> anyhow::Result<()> {
+    let definition = &ordinary.definition;
     let image = project.engine.image(&definition.image)?;
-    let options = trial_options(project, cluster, definition, service)?;
+    let mut options = trial_options(project, cluster, definition, service)?;
+    // Like the volume in a clone, this one gets the mode of the image's directory.
+    options.extend(
+        ordinary
+            .password
+            .iter()
+            .map(|_| format!("--volume={}", password::MOUNT)),
+    );
     let trial = create(project, &definition.image, &options, &Attachment::default(), &[])?;
 
     let names = entries(&service["environment"])
@@ -105,17 +109,21 @@ fn try_service(
         .into_iter()
         .map(|(name, value)| format!("{name}={value}"));
     let setup = format!(
-        "unset {names}; export {} TMPDIR=/trial",
-        command_line(&values.collect_vec())
+        "unset {names}; export {} TMPDIR=/trial\n{}",
+        command_line(&values.collect_vec()),
+        ordinary
+            .password
+            .as_deref()
+            .map(password::write_command)
+            .unwrap_or_default()
     );
-    let start = ["Entrypoint", "Cmd"]
-        .into_iter()
-        .flat_map(|key| strings(&image["Config"][key]));
-    definition.try_start(
-        &trial.exec,
-        &setup,
-        &command_line(&start.map(str::to_owned).collect_vec()),
-    )
+    let script = Vec::from_iter(strings(&service["entrypoint"]).map(|word| word.replace("$$", "$")));
+    let start = if script.is_empty() {
+        ordinary::image_command(&image)
+    } else {
+        command_line(&script)
+    };
+    definition.try_start(&trial.exec, &setup, &start)
 }
 
 /// Returns the options of `docker create` for [`try_service`].
@@ -126,20 +134,27 @@ fn trial_options(
     service: &Value,
 ) -> anyhow::Result<Vec<String>> {
     let log_dirs = cluster.log_dirs(definition.node);
-    let container = project.broker_container(cluster, service_name(cluster, definition.node)?)?;
-    let mut mounts = project.engine.used_mounts(&container);
-    mounts.retain(|it| {
-        !is_private(&it.source)
-            && !holds_data(&it.destination, &log_dirs)
-            && it.destination != Path::new(DATA_VOLUME)
-    });
-    let private = items(&service["volumes"]).filter(|it| text(&it["source"]).contains(SECRETS_DIRECTORY));
-    mounts.extend(private.map(|it| Mount {
+    let container = project.broker_container(cluster, &service_name(cluster, definition.node)?)?;
+    // The service's own entry has a new file, or a copy in another directory.
+    let binds = items(&service["volumes"]).filter(|mount| mount["type"] == "bind");
+    let binds = binds.map(|mount| Mount {
         kind: "bind".to_owned(),
-        source: text(&it["source"]).to_owned(),
-        destination: target(it).into(),
+        source: text(&mount["source"]).replace("$$", "$"),
+        destination: target(mount).into(),
+        is_writable: mount["read_only"] != true,
         ..Mount::default()
-    }));
+    });
+    let mut current = project.engine.used_mounts(&container);
+    current.retain(|mount| {
+        let is_kept = items(&service["volumes"]).any(|entry| mount.destination == Path::new(target(entry)));
+        !is_private(&mount.source) && (is_kept || !mount.is_anonymous())
+    });
+    let mounts = binds.chain(current).unique_by(|mount| mount.destination.clone());
+    let mounts = mounts
+        .filter(|mount| {
+            !holds_data(&mount.destination, &log_dirs) && mount.destination != Path::new(DATA_VOLUME)
+        })
+        .collect_vec();
     let mut options = vec![
         "--network=none".to_owned(),
         // The agent for JMX resolves the host name.

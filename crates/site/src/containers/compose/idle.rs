@@ -28,6 +28,11 @@ pub(super) struct Attachment {
 }
 
 impl Attachment {
+    /// Returns true if all brokers have `network_mode: host`.
+    pub(super) fn is_host(&self) -> bool {
+        self.networks.keys().eq(["host"])
+    }
+
     pub(super) fn new(brokers: &[Container]) -> Attachment {
         let keys = [
             ("ExtraHosts", "add-host"),

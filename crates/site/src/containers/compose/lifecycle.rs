@@ -1,5 +1,7 @@
 //! Stops and starts nodes: first in the Compose files, then in the engine.
 
+use std::path::PathBuf;
+
 use anyhow::ensure;
 use itertools::Itertools;
 use kraft_bridge_observe::journal::open_for_append;
@@ -10,7 +12,7 @@ use super::engine::Container;
 use super::files::WriteOrder;
 use super::services::{manage, pin};
 use super::volumes::OldVolume;
-use super::{Project, controller_services, definition, hand_over, service_names};
+use super::{Project, as_strs, controller_services, definition, hand_over, service_names};
 use crate::containers::exec::output;
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Cluster, Workload};
@@ -25,8 +27,8 @@ const STOP_JVM: &str =
     "[ $kafka = 1 ] || { kill $kafka && while [ -e /proc/$kafka/exe ]; do sleep 1; done; }";
 
 pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {
-    let mut services = service_names(cluster, nodes.iter().copied())?;
-    let mut files = project.read()?;
+    let names = service_names(cluster, nodes.iter().copied())?;
+    let (mut services, mut files) = (as_strs(&names), project.edit(cluster)?);
     pin(cluster, &mut files)?;
     for (node, service) in nodes.iter().zip(&services) {
         if !files.parts(service).all(definition::is_managed) && !files.is_handed_over(service) {
@@ -81,8 +83,8 @@ fn shut_down(
 }
 
 pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
-    let services = service_names(cluster, workloads.iter().map(|workload| workload.node))?;
-    let (mut files, mut copied) = (project.read()?, Vec::new());
+    let names = service_names(cluster, workloads.iter().map(|workload| workload.node))?;
+    let (services, mut files, mut copied) = (as_strs(&names), project.edit(cluster)?, Vec::new());
     pin(cluster, &mut files)?;
     for (workload, service) in workloads.iter().zip(&services) {
         project.engine.image(&workload.image)?;
@@ -110,14 +112,17 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
         }
         match project.saved(service)? {
             Some(saved) if workload.is_original && !project.already_managed.contains(*service) => {
+                let named =
+                    Vec::from_iter(cluster.template(workload.node).files.keys().map(PathBuf::as_path));
                 files.edit_from(&saved, service, |part, own| {
-                    definition::release(part, own, &workload.image);
+                    definition::release(part, own, &workload.image, &named);
                 });
             }
             _ => manage(cluster, &mut files, workload)?,
         }
     }
     let controllers = service_names(cluster, cluster.plan.manifest.controllers().map(|node| node.id))?;
+    let controllers = as_strs(&controllers);
     for (workload, service) in workloads.iter().zip(&services) {
         if !controllers.contains(service)
             && matches!(workload.stage, Stage::Migration | Stage::Kraft | Stage::Final)
@@ -151,7 +156,7 @@ pub(super) fn remove_controllers(project: &Project, cluster: &Cluster<'_>) -> an
         }
     }
     files.write(WriteOrder::OverrideFirst)?;
-    for container in project.containers_of(&services)? {
+    for container in project.containers_of(&as_strs(&services))? {
         if container.is_managed() || container.is_held() {
             project.engine.run(&["rm", "--force", &container.id])?;
         }

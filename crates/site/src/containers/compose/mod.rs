@@ -5,15 +5,19 @@
 //! therefore switches the image and the configuration together. The hand-over makes it *ordinary* again.
 
 mod check;
+mod credentials;
 mod definition;
 mod discover;
 mod engine;
 mod environment;
+mod extends;
 mod files;
 mod hand_over;
 mod idle;
 mod lifecycle;
+mod mounts;
 mod ordinary;
+mod password;
 mod restore;
 mod secrets;
 mod services;
@@ -36,9 +40,12 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 
+pub use self::check::is_port_taken;
 use self::engine::{Container, Engine};
+pub(super) use self::password::READ as READ_PASSWORD;
 use super::exec::output;
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup};
+use crate::ZookeeperUsers;
 use crate::files::read_optional;
 
 /// The directory of the secrets and saved definitions, in the project's directory.
@@ -141,26 +148,38 @@ impl Project {
     }
 }
 
-/// Returns the name of a node's service. That of a dedicated controller is its host name.
-fn service_name<'a>(cluster: &Cluster<'a>, id: NodeId) -> anyhow::Result<&'a str> {
+/// Returns the name of a node's service. That of a dedicated controller is its host name, unless all nodes share one.
+fn service_name(cluster: &Cluster<'_>, id: NodeId) -> anyhow::Result<String> {
     if let Some(broker) = cluster.deployment.brokers.get(&id) {
-        return Ok(&broker.name);
+        return Ok(broker.name.clone());
+    }
+    if cluster.platform().has_host_network() {
+        return Ok(controller_name(id));
     }
     let endpoint = cluster
         .plan
         .manifest
         .node(id)
         .and_then(|node| node.controller.as_ref());
-    Ok(&endpoint
-        .with_context(|| format!("node {id} has no service; run `kraft-bridge plan --refresh`"))?
-        .host)
+    let endpoint =
+        endpoint.with_context(|| format!("node {id} has no service; run `kraft-bridge plan --refresh`"))?;
+    Ok(endpoint.host.clone())
 }
 
-fn service_names<'a>(
-    cluster: &Cluster<'a>,
+/// Returns the default name of a dedicated controller's service.
+fn controller_name(id: NodeId) -> String {
+    format!("controller-{id}")
+}
+
+fn service_names(
+    cluster: &Cluster<'_>,
     ids: impl IntoIterator<Item = NodeId>,
-) -> anyhow::Result<Vec<&'a str>> {
+) -> anyhow::Result<Vec<String>> {
     ids.into_iter().map(|id| service_name(cluster, id)).collect()
+}
+
+fn as_strs(names: &[String]) -> Vec<&str> {
+    names.iter().map(String::as_str).collect()
 }
 
 fn broker_services<'a>(cluster: &Cluster<'a>) -> Vec<&'a str> {
@@ -172,7 +191,7 @@ fn broker_services<'a>(cluster: &Cluster<'a>) -> Vec<&'a str> {
         .collect()
 }
 
-fn controller_services<'a>(cluster: &Cluster<'a>) -> anyhow::Result<Vec<&'a str>> {
+fn controller_services(cluster: &Cluster<'_>) -> anyhow::Result<Vec<String>> {
     let dedicated = cluster
         .plan
         .manifest
@@ -186,6 +205,10 @@ impl Platform for Project {
         true
     }
 
+    fn has_host_network(&self) -> bool {
+        self.network.is_host()
+    }
+
     fn candidates(&self) -> anyhow::Result<Vec<Candidate>> {
         discover::candidates(self)
     }
@@ -196,10 +219,10 @@ impl Platform for Project {
         port: u16,
         brokers: &BTreeMap<NodeId, Broker>,
     ) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
-        let host = |id| {
-            brokers
-                .get(id)
-                .map_or_else(|| format!("controller-{id}"), |broker| broker.name.clone())
+        let host = |id: &NodeId| match brokers.get(id) {
+            _ if self.has_host_network() => "localhost".to_owned(),
+            Some(broker) => broker.name.clone(),
+            None => controller_name(*id),
         };
         Ok(ids
             .iter()
@@ -291,12 +314,13 @@ impl Platform for Project {
         hand_over::try_all(self, cluster, nodes)
     }
 
-    fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables> {
+    fn finish(&self, cluster: &Cluster<'_>, users: ZookeeperUsers) -> anyhow::Result<Deliverables> {
+        let uses_zookeeper = users == ZookeeperUsers::Kafka;
         let findings = if uses_zookeeper {
             lifecycle::remove_controllers(self, cluster)?;
             Vec::new()
         } else {
-            zookeeper::remove(self, cluster)?
+            zookeeper::remove(self, cluster, users == ZookeeperUsers::Others)?
         };
         let files = self.read()?;
         let mut deliverables = Deliverables {

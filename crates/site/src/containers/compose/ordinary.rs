@@ -3,79 +3,111 @@
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
-use super::definition::{self, copy_keys, escape, holds_data, retain, source, target};
-use super::engine::is_anonymous_volume;
-use super::environment::{self, OwnVariables};
+use super::definition::{self, copy_keys, escape};
+use super::environment::{self, Environment, OwnVariables};
 use super::files::ComposeFiles;
-use super::service_name;
-use crate::containers::Cluster;
-use crate::containers::hand_over::{ADVERTISED, DATA_VOLUME, Definition, Entrypoint, IMAGE_UID, copies};
+use super::{mounts, service_name};
+use crate::containers::hand_over::{ADVERTISED, Definition, Entrypoint, IMAGE_UID, LISTENERS, copies};
 use crate::containers::images::repository;
-use crate::containers::json::{items, push, remove, text};
+use crate::containers::inspect::is_generated_hostname;
+use crate::containers::json::{push, remove, strings, text};
 use crate::containers::transfer::Files;
 use crate::containers::variables::Variables;
+use crate::containers::workload::command_line;
+use crate::containers::{Cluster, references};
 
 /// The directory, beside the Compose file, with the passwords and files that the owner's own files do not provide.
 pub(super) const SECRETS_DIRECTORY: &str = "kafka-private";
-/// The last option of a scratch directory's tmpfs.
-const SCRATCH_MODE: &str = "mode=1777";
+/// The keys that choose the program of the old image.
+const PROGRAM_KEYS: [&str; 3] = ["build", "command", "entrypoint"];
 
-/// Edits a node's service. Returns its definition, its private files by their paths in the project, and a warning.
+/// An edited service, with what it needs outside the Compose files.
+pub(super) struct Ordinary {
+    pub(super) definition: Definition,
+    /// The copies of secrets, by their paths in the project.
+    pub(super) private: Files,
+    /// The controller listener's password, if the service reads it from its volume.
+    pub(super) password: Option<String>,
+    /// The parts of the owner's definition that the service lacks, or has only as copies.
+    pub(super) findings: Vec<Finding>,
+    /// The lines that name the owner's other removed variables, with the reasons.
+    pub(super) removed: String,
+}
+
+/// The owner's definition of a broker before the migration.
+struct Own {
+    /// Its part in each file that defines the node.
+    parts: Vec<Value>,
+    /// The service as Compose prints it.
+    resolved: Value,
+    variables: OwnVariables,
+}
+
+impl Own {
+    /// Reads the definition of `broker`, from which `service` is derived.
+    fn read(files: &ComposeFiles<'_>, broker: &str, service: &str) -> anyhow::Result<Own> {
+        let originals = files.before_migration(broker)?;
+        let pairs = files.documents.iter().zip(&originals);
+        let parts = pairs
+            .filter(|(document, _)| document["services"][service].is_object())
+            .map(|(_, original)| original["services"][broker].clone())
+            .collect_vec();
+        let texts = originals.iter().map(Value::to_string).collect_vec();
+        let resolved = files.project.resolve_texts(&texts)?["services"][broker].take();
+        Ok(Own {
+            variables: OwnVariables {
+                written: Vec::from_iter(parts.iter().map(|part| environment::decode(&part["environment"]))),
+                resolved: environment::resolved(&resolved),
+                commands: Vec::from_iter(
+                    parts
+                        .iter()
+                        .map(|part| format!("{}{}", part["command"], part["entrypoint"])),
+                ),
+                is_broker: service == broker,
+            },
+            parts,
+            resolved,
+        })
+    }
+
+    /// Describes the keys that the new image's entrypoint replaces.
+    fn lost_keys(&self) -> impl Iterator<Item = String> {
+        let keys = PROGRAM_KEYS
+            .iter()
+            .filter(|key| self.parts.iter().any(|part| !part[key].is_null()));
+        keys.map(|key| {
+            format!("`{key}` is removed: the new image gets the settings and files that the broker has now, but runs only its own command")
+        })
+    }
+}
+
+/// Edits a node's service.
 pub(super) fn edit(
     cluster: &Cluster<'_>,
     files: &mut ComposeFiles<'_>,
     node: NodeId,
     entrypoint: Entrypoint,
-) -> anyhow::Result<(Definition, Files, Option<Finding>)> {
-    let (project, broker, service) = (
-        files.project,
-        cluster.template(node),
-        service_name(cluster, node)?,
-    );
-    let (originals, is_broker) = (files.before_migration(&broker.name)?, service == broker.name);
-    let own_parts = files
-        .documents
-        .iter()
-        .zip(&originals)
-        .filter(|(it, _)| it["services"][service].is_object());
-    let own_parts = own_parts
-        .map(|(_, it)| &it["services"][&broker.name])
-        .collect_vec();
-    let resolved = &project.resolve_texts(&originals.iter().map(Value::to_string).collect_vec())?["services"]
-        [&broker.name];
-    let own = OwnVariables {
-        written: own_parts
-            .iter()
-            .map(|it| environment::decode(&it["environment"]))
-            .collect(),
-        resolved: environment::resolved(resolved),
-    };
-    let is_read_only = is_broker && resolved["read_only"] == true;
-    let definition = Definition::new(
+) -> anyhow::Result<Ordinary> {
+    let (broker, service) = (cluster.template(node), &service_name(cluster, node)?);
+    let own = Own::read(files, &broker.name, service)?;
+    let is_broker = own.variables.is_broker;
+    let mut definition = Definition::new(
         &cluster.plan.manifest,
         cluster.final_workload(node)?,
         entrypoint,
-        &own.resolved,
-        is_read_only,
+        &own.variables.resolved,
+        is_broker && own.resolved["read_only"] == true,
     )?;
-    let (mut entries, secrets) = own.edit(&definition.variables, is_broker);
-    if let (Entrypoint::Confluent, false, Some(first)) = (
-        entrypoint,
-        definition.variables.contains_key(ADVERTISED),
-        entries.first_mut(),
-    ) {
-        // The image presets an empty value, which Kafka rejects.
-        first.push((ADVERTISED.to_owned(), Value::Null));
-    }
+    definition.drop_redundant(&broker.origin.settings, &own.variables.resolved);
     let needs_hostname = !is_broker
         || files
             .parts(service)
             .any(|it| is_advertised(cluster, &definition, text(&it["hostname"])));
-    for ((part, own), entries) in files.parts_mut(service).zip(own_parts).zip(entries) {
+    for (part, own) in files.parts_mut(service).zip(&own.parts) {
         restore(
             part,
             if is_broker { own } else { &Value::Null },
@@ -83,19 +115,101 @@ pub(super) fn edit(
             needs_hostname,
         );
         part["image"] = json!(image(text(&own["image"]), &broker.image, &definition.image));
+    }
+    edit_volumes(cluster, files, service, &own, &mut definition)?;
+    definition.embed_jaas();
+
+    let mut new = own.variables.edit(&definition.variables);
+    if entrypoint == Entrypoint::Confluent && !definition.variables.contains_key(ADVERTISED) {
+        // The image presets an empty value, which Kafka rejects.
+        new.add(0, ADVERTISED, Value::Null);
+    }
+    set_environment(files, service, &own, &new, &definition)?;
+
+    let place = format!("service {service}");
+    let copied = new.private.keys().cloned();
+    let copied = copied.chain(definition.files.keys().map(|it| it.display().to_string()));
+    let (mut findings, mut removed) = (Vec::from_iter(copies(&place, copied)), String::new());
+    if is_broker {
+        let losses = own.variables.losses(&definition.variables, &new);
+        let features = losses.features.into_iter().chain(own.lost_keys());
+        findings.extend(features.map(|problem| Code::ComposeFeatureLost.at(&place, problem)));
+        removed.extend(losses.variables.iter().map(|line| format!("{place}: {line}\n")));
+    }
+    Ok(Ordinary {
+        private: add_private(files, service, &definition, &new.private),
+        password: new.password,
+        definition,
+        findings,
+        removed,
+    })
+}
+
+/// Gives a service the volumes that its `definition` needs. Removes the files that one of them has from the definition.
+fn edit_volumes(
+    cluster: &Cluster<'_>,
+    files: &mut ComposeFiles<'_>,
+    service: &str,
+    own: &Own,
+    definition: &mut Definition,
+) -> anyhow::Result<()> {
+    let node = definition.node;
+    let mut needed = references::paths(definition.variables.values());
+    needed.extend(cluster.template(node).files.keys().cloned());
+    needed.retain(|path| !definition.files.contains_key(path));
+    let needed: Vec<PathBuf> = needed.into_iter().collect();
+    // Unlike `own`, these have no pinned volumes.
+    let originals = files.originals()?;
+    let documents = files.documents.iter_mut().zip(&originals);
+    for (document, original) in documents.filter(|(document, _)| document["services"][service].is_object()) {
+        mounts::fit_data_volumes(document, service, &cluster.log_dirs(node), definition.user.uid);
+        mounts::unpin(document, service, &original["services"][service], &needed);
+        mounts::link_origins(
+            &mut document["services"][service],
+            &own.resolved,
+            &mut definition.files,
+        );
+    }
+    if let Some(part) = files.parts_mut(service).next() {
+        mounts::add_scratch(part, definition);
+    }
+    Ok(())
+}
+
+/// Writes the `new` environment into a service. Its script, if it needs one, ends with the image's own command.
+fn set_environment(
+    files: &mut ComposeFiles<'_>,
+    service: &str,
+    own: &Own,
+    new: &Environment,
+    definition: &Definition,
+) -> anyhow::Result<()> {
+    for ((part, own), entries) in files.parts_mut(service).zip(&own.parts).zip(&new.files) {
         if !entries.is_empty() {
-            part["environment"] = environment::encode(entries, own["environment"].is_array());
+            part["environment"] = environment::encode(entries.clone(), own["environment"].is_array());
         }
     }
-    files
-        .defining(service)
-        .for_each(|it| fit_volumes(it, service, &cluster.log_dirs(node), &definition));
-    let private = add_private(files, service, &definition, &secrets);
-    let copied = secrets
-        .into_keys()
-        .chain(definition.files.keys().map(|it| it.display().to_string()));
-    let finding = copies(&format!("service {service}"), copied);
-    Ok((definition, private, finding))
+    let mut script = new.script.clone() + &definition.jaas_command();
+    if script.is_empty() {
+        return Ok(());
+    }
+    let image = files.project.engine.image(&definition.image)?;
+    script += &format!("exec {}\n", image_command(&image));
+    if let Some(document) = files.defining(service).next() {
+        document["services"][service]["entrypoint"] = json!(["sh", "-ec", escape(&script)]);
+        if new.password.is_some() {
+            mounts::add_password(document, service);
+        }
+    }
+    Ok(())
+}
+
+/// Returns the shell command that an `image` runs by default, given the output of `docker image inspect`.
+pub(super) fn image_command(image: &Value) -> String {
+    let words = ["Entrypoint", "Cmd"]
+        .into_iter()
+        .flat_map(|key| strings(&image["Config"][key]));
+    command_line(&words.map(str::to_owned).collect_vec())
 }
 
 /// Makes a service read its `secrets` and the definition's files from the private directory. Returns those files.
@@ -113,37 +227,33 @@ fn add_private(
         let path = directory.join(format!("{service}.env"));
         files
             .parts_mut(service)
-            .for_each(|part| append(&mut part["env_file"], json!(path)));
+            .for_each(|part| mounts::append(&mut part["env_file"], json!(path)));
         private.insert(
             path.with_extension("env.example"),
             environment::example(secrets).into_bytes(),
         );
         private.insert(path, environment::file(secrets).into_bytes());
     }
-    if let Some(part) = files.parts_mut(service).next() {
-        private.extend(add_mounts(part, definition, &directory.join(service)));
+    for (path, content) in &definition.files {
+        let source = kraft_bridge_config::below(&directory.join(service), path);
+        let mount = mounts::read_only_mount(&escape(&source.to_string_lossy()), path);
+        if let Some(part) = files.parts_mut(service).next() {
+            push(&mut part["volumes"], mount);
+        }
+        private.insert(source, content.clone());
     }
     private
 }
 
-/// Removes what [`edit`] has added, and a direct start does not replace.
-pub(super) fn remove_mounts(service: &mut Value) {
-    let mounts = service["volumes"].clone();
-    retain(service, "volumes", |mount| {
-        target(mount) != DATA_VOLUME || items(&mounts).filter(|it| source(it) == source(mount)).count() == 1
-    });
-    retain(service, "tmpfs", |it| {
-        !(text(it).contains("/kafka") && text(it).ends_with(SCRATCH_MODE))
-    });
-}
-
 /// Replaces the direct start with what remains valid of the owner's definition.
 fn restore(part: &mut Value, own: &Value, definition: &Definition, needs_hostname: bool) {
-    remove(part, &["build", "command", "entrypoint", "environment"]);
+    remove(part, &[&PROGRAM_KEYS[..], &["environment"]].concat());
     definition::remove_private_mounts(part);
     copy_keys(part, own, &["env_file"]);
     if !needs_hostname {
-        copy_keys(part, own, &["hostname"]);
+        // The first edit may have pinned the name that Docker had generated.
+        let is_pinned = is_generated_hostname(text(&own["hostname"]));
+        copy_keys(part, if is_pinned { &Value::Null } else { own }, &["hostname"]);
     }
     // The new image may lack the name of a user.
     let has_own_ids = text(&own["user"]).starts_with(|it: char| it == '$' || it.is_ascii_digit());
@@ -163,7 +273,7 @@ fn restore(part: &mut Value, own: &Value, definition: &Definition, needs_hostnam
 
 /// Returns true if clients or other nodes know a broker by this host name.
 fn is_advertised(cluster: &Cluster<'_>, definition: &Definition, hostname: &str) -> bool {
-    let addresses = [ADVERTISED, "KAFKA_LISTENERS"].map(|it| definition.variables.get(it));
+    let addresses = [ADVERTISED, LISTENERS].map(|it| definition.variables.get(it));
     !hostname.is_empty()
         && (cluster.plan.manifest.nodes.iter().any(|it| *it.host == *hostname)
             || addresses.iter().flatten().any(|it| it.contains(hostname))
@@ -182,67 +292,4 @@ fn image(written: &str, old: &str, new: &str) -> String {
         }
         _ => new.to_owned(),
     }
-}
-
-/// Lets a clone of the project create a node's volumes.
-fn fit_volumes(document: &mut Value, service: &str, log_dirs: &[PathBuf], definition: &Definition) {
-    for mount in items(&document["services"][service]["volumes"].clone()) {
-        let source = source(mount);
-        let Some(volume) = document.get_mut("volumes").and_then(|it| it.get_mut(source)) else {
-            continue;
-        };
-        let has_data = holds_data(target(mount).as_ref(), log_dirs);
-        if volume.get("name").is_some_and(|it| is_anonymous_volume(text(it))) {
-            // The data was copied to the volume with the default name.
-            remove(
-                volume,
-                if has_data {
-                    &["external", "name"]
-                } else {
-                    &["external"]
-                },
-            );
-        }
-        // A new volume belongs to root, unless the image has a directory at one of its mount points.
-        let mounts = &mut document["services"][service]["volumes"];
-        let is_free = items(mounts)
-            .map(target)
-            .all(|it| !Path::new(DATA_VOLUME).starts_with(it) && !it.starts_with(DATA_VOLUME));
-        if definition.user.uid != 0 && is_free && has_data {
-            push(mounts, json!(format!("{source}:{DATA_VOLUME}")));
-        }
-    }
-}
-
-/// Mounts the scratch directories, and the definition's files from `directory`. Returns those files.
-fn add_mounts(part: &mut Value, definition: &Definition, directory: &Path) -> Files {
-    for path in definition.scratch.iter().filter(|it| **it != DATA_VOLUME) {
-        if !items(&part["volumes"]).map(target).contains(*path) {
-            // runc 1.1.5 replaces the mode with that of the image's directory.
-            let uid = definition.user.uid;
-            append(
-                &mut part["tmpfs"],
-                json!(format!("{path}:uid={uid},{SCRATCH_MODE}")),
-            );
-        }
-    }
-    let mut files = Files::new();
-    for (path, content) in &definition.files {
-        let source = kraft_bridge_config::below(directory, path);
-        let [from, to] = [&source, path].map(|it| escape(&it.to_string_lossy()));
-        push(
-            &mut part["volumes"],
-            json!({"type": "bind", "source": from, "target": to, "read_only": true}),
-        );
-        files.insert(source, content.clone());
-    }
-    files
-}
-
-/// Adds to a key whose value is a list or a single string.
-fn append(value: &mut Value, item: Value) {
-    if value.is_string() {
-        *value = json!([value]);
-    }
-    push(value, item);
 }

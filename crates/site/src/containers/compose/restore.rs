@@ -5,11 +5,11 @@ use itertools::Itertools;
 use kraft_bridge_plan::quoted;
 use serde_json::Value;
 
-use super::Project;
 use super::definition::{BUNDLE_VOLUME, hold, is_handed_over, is_managed, source, volume_names};
 use super::engine::is_anonymous_volume;
 use super::files::WriteOrder;
 use super::services::pin;
+use super::{Project, extends, password};
 use crate::containers::Cluster;
 use crate::containers::json::{entries, items, text};
 
@@ -24,7 +24,8 @@ pub(super) fn overwritten<'a>(current: &[Value], last: &'a [Value]) -> Vec<&'a s
         .filter(|(_, last, now)| is_migrated(last) && !is_migrated(now))
         .collect_vec();
     let is_reset = lost.iter().any(|(_, last, now)| {
-        is_managed(last) || now["environment"].to_string().contains("ZOOKEEPER_CONNECT")
+        let has_zookeeper = now["environment"].to_string().contains("ZOOKEEPER_CONNECT");
+        is_managed(last) || has_zookeeper || extends::base(now).is_some()
     });
     lost.iter()
         .filter(|_| is_reset)
@@ -35,7 +36,7 @@ pub(super) fn overwritten<'a>(current: &[Value], last: &'a [Value]) -> Vec<&'a s
 }
 
 pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<()> {
-    let (mut files, last) = (project.read()?, project.last_written()?);
+    let (mut files, last) = (project.edit(cluster)?, project.last_written()?);
     let services = overwritten(&files.documents, &last);
     pin(cluster, &mut files)?;
     let mut containers = project.containers_of(&services)?;
@@ -85,9 +86,9 @@ fn detached_copy<'a>(current: &[Value], last: &'a [Value], replaced: &[&str]) ->
         .iter()
         .flat_map(|it| replaced.iter().map(move |name| &it["services"][name]));
     let mounts = services.flat_map(|it| items(&it["volumes"]));
-    mounts
-        .map(source)
-        .find(|key| *key != BUNDLE_VOLUME && declares(last, key) && !declares(current, key))
+    mounts.map(source).find(|key| {
+        ![BUNDLE_VOLUME, password::VOLUME].contains(key) && declares(last, key) && !declares(current, key)
+    })
 }
 
 /// Copies the `whole` services from the `last` document, and only the host names of the `replaced` ones.

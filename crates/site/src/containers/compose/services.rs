@@ -1,16 +1,19 @@
 //! Edits the nodes' services in all Compose files, with what their containers report.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
+use kraft_bridge_config::keys::LISTENERS;
+use kraft_bridge_config::legacy::{DEFAULT_LISTENER, with_old_addresses};
 use kraft_bridge_config::{Properties, View};
-use kraft_bridge_plan::{Program, Stage};
+use kraft_bridge_plan::{Host, Program, Stage};
 use serde_json::json;
 
 use super::definition::{self, DEPENDENCY_KEYS, Launch};
+use super::engine::Mount;
 use super::files::ComposeFiles;
-use super::{BUNDLE_MOUNT, broker_services, ordinary, secrets, service_name, temporary, zookeeper};
+use super::{BUNDLE_MOUNT, broker_services, mounts, secrets, service_name, temporary, zookeeper};
 use crate::containers::json::{items, push};
 use crate::containers::workload::CONFIG;
 use crate::containers::{Cluster, Workload};
@@ -27,13 +30,14 @@ pub(super) fn pin(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>) -> anyhow
         let mut mounts = project.engine.used_mounts(&container);
         let declared = definition::volume_names(&files.documents).collect_vec();
         mounts.retain(|mount| mount.is_anonymous() && !declared.contains(&mount.name.as_str()));
-        let mut hostname = None;
+        let (mut hostname, mut log_dirs) = (None, Vec::new());
         if let Some((id, _)) = cluster
             .deployment
             .brokers
             .iter()
             .find(|(_, broker)| broker.name == service)
         {
+            log_dirs = cluster.log_dirs(*id);
             let config = cluster.original_workload(*id)?.config;
             let is_advertised = |name: &str| cluster.plan.manifest.brokers().any(|node| *node.host == *name);
             hostname = (container.generated_hostname())
@@ -41,16 +45,49 @@ pub(super) fn pin(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>) -> anyhow
         } else if mounts.is_empty() || project.engine.has_zookeeper_data_in_layer(&container)? {
             continue;
         }
-        for document in files.defining(service) {
-            mounts
-                .iter()
-                .for_each(|mount| definition::pin_volume(document, service, mount));
-            if let Some(hostname) = hostname {
-                document["services"][service]["hostname"] = json!(hostname);
-            }
+        for mount in &mounts {
+            let key = volume_key(files, service, mount, &log_dirs)?;
+            files
+                .defining(service)
+                .for_each(|document| definition::pin_volume(document, service, mount, &key));
+        }
+        if let Some(hostname) = hostname {
+            files
+                .parts_mut(service)
+                .for_each(|part| part["hostname"] = json!(hostname));
         }
     }
     Ok(())
+}
+
+/// Returns the key for an anonymous volume of a service. The hand-over can copy it to the volume of that key.
+fn volume_key(
+    files: &ComposeFiles<'_>,
+    service: &str,
+    mount: &Mount,
+    log_dirs: &[PathBuf],
+) -> anyhow::Result<String> {
+    let (project, directory) = (files.project, mount.destination.file_name().unwrap_or_default());
+    let purpose = if definition::holds_data(&mount.destination, log_dirs) {
+        "data".to_owned()
+    } else {
+        directory
+            .to_string_lossy()
+            .replace(|char: char| !char.is_ascii_alphanumeric(), "-")
+    };
+    let existing = project.engine.run(&["volume", "ls", "--quiet"])?;
+    let is_free = |key: &String| {
+        files
+            .documents
+            .iter()
+            .all(|document| document["volumes"].get(key).is_none())
+            && !existing
+                .lines()
+                .contains(format!("{}_{key}", project.name).as_str())
+    };
+    let numbered = (2..u32::MAX).map(|number| format!("{service}-{purpose}-{number}"));
+    let mut keys = [format!("{service}-{purpose}")].into_iter().chain(numbered);
+    keys.find(is_free).context("the project has too many volumes")
 }
 
 /// Stores a workload's secrets, and edits its service to run it.
@@ -60,9 +97,9 @@ pub(super) fn manage(
     workload: &Workload,
 ) -> anyhow::Result<()> {
     let project = files.project;
-    let service = service_name(cluster, workload.node)?;
+    let service = &service_name(cluster, workload.node)?;
     if files.is_handed_over(service) {
-        files.parts_mut(service).for_each(ordinary::remove_mounts);
+        files.parts_mut(service).for_each(mounts::remove_ordinary);
     } else if !files.is_managed(service) {
         take_over(cluster, files, workload)?;
     }
@@ -78,9 +115,9 @@ pub(super) fn manage(
         command: secrets::with_variables().into_iter().chain(command).collect(),
         mounts: project.store(service, workload)?,
         needs_bundle,
-        health_port: has_check
+        listener: has_check
             .then(|| {
-                first_port(
+                first_listener(
                     &workload.config,
                     cluster
                         .plan
@@ -119,7 +156,7 @@ pub(super) fn manage(
 fn take_over(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, workload: &Workload) -> anyhow::Result<()> {
     let project = files.project;
     let (service, broker) = (
-        service_name(cluster, workload.node)?,
+        &service_name(cluster, workload.node)?,
         cluster.template(workload.node),
     );
     ensure!(
@@ -164,15 +201,19 @@ fn take_over(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, workload: &Wor
     Ok(())
 }
 
-/// Returns the port of the first listener. A combined node's controller listener follows those of the broker.
-fn first_port(config: &[u8], view: &View) -> anyhow::Result<u16> {
+/// Returns the local address of the first listener. A combined node's controller listener follows those of the broker.
+fn first_listener(config: &[u8], view: &View) -> anyhow::Result<(Host, u16)> {
     let properties = Properties::decode(Path::new(secrets::PROPERTIES), config)?.resolved(view);
-    let listeners = properties
-        .non_empty("listeners")
-        .or(properties.non_empty("port"))
-        .unwrap_or("9092");
-    let port = listeners
-        .split(',')
-        .find_map(|listener| listener.rsplit(':').next()?.trim().parse().ok());
-    port.with_context(|| format!("listeners={listeners} has no port for the health check"))
+    let properties = with_old_addresses(&properties);
+    let listeners = properties.non_empty(LISTENERS).unwrap_or(DEFAULT_LISTENER);
+    let address = |listener: &str| {
+        let (host, port) = listener.split_once("://")?.1.rsplit_once(':')?;
+        let host = match host.trim_matches(['[', ']']) {
+            "" | "0.0.0.0" | "::" => "localhost",
+            host => host,
+        };
+        Some((host.parse().ok()?, port.trim().parse().ok()?))
+    };
+    let first = listeners.split(',').find_map(address);
+    first.with_context(|| format!("listeners={listeners} has no address for the health check"))
 }

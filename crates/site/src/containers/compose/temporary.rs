@@ -83,7 +83,7 @@ pub(super) fn for_task(
 ) -> anyhow::Result<TaskContainer> {
     // Tasks read the final configuration in every phase.
     let workload = cluster.final_workload(node)?;
-    let service = service_name(cluster, node)?;
+    let service = &service_name(cluster, node)?;
     let container = match project.container(service)? {
         Some(container) => container,
         None => project.broker_container(cluster, &cluster.template(node).name)?,
@@ -143,7 +143,7 @@ fn inherited_mounts(
         mounts.retain(|mount| !holds_data(&mount.destination, &cluster.template(workload.node).log_dirs));
         mounts.push(controller_mount(
             project,
-            service_name(cluster, workload.node)?,
+            &service_name(cluster, workload.node)?,
             workload,
         )?);
     }
@@ -158,7 +158,7 @@ fn node_options(
     mut mounts: Vec<Mount>,
 ) -> anyhow::Result<Vec<String>> {
     mounts.retain(|mount| mount.destination != Path::new(BUNDLE_MOUNT));
-    for (destination, source) in project.store(service_name(cluster, workload.node)?, workload)? {
+    for (destination, source) in project.store(&service_name(cluster, workload.node)?, workload)? {
         let source = project.directory.join(source).display().to_string();
         mounts.push(Mount {
             kind: "bind".to_owned(),

@@ -101,7 +101,7 @@ impl<'a> OldVolume<'a> {
         cluster: &'a Cluster<'a>,
         node: NodeId,
     ) -> anyhow::Result<Vec<OldVolume<'a>>> {
-        let container = project.broker_container(cluster, service_name(cluster, node)?)?;
+        let container = project.broker_container(cluster, &service_name(cluster, node)?)?;
         let mut mounts = container.mounts.clone();
         mounts.retain(|it| it.is_anonymous() && holds_data(&it.destination, &cluster.log_dirs(node)));
         if !mounts.is_empty() {

@@ -1,4 +1,4 @@
-//! Removes ZooKeeper from the Compose files after a migration, and restores it for a revert.
+//! Removes ZooKeeper from the Compose files after a migration unless it has other users, and restores it for a revert.
 
 use std::path::Path;
 
@@ -7,14 +7,17 @@ use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_diagnostics::{Code, Finding};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::definition::{self, DEPENDENCY_KEYS, services};
+use super::definition::{self, DEPENDENCY_KEYS, services, source};
 use super::files::{ComposeFiles, WriteOrder};
 use super::services::pin;
-use super::{Project, secrets};
+use super::{Project, broker_services, mounts, secrets, service_names};
 use crate::containers::Cluster;
-use crate::containers::json::entries;
+use crate::containers::json::{entries, items};
+
+/// The first step of the advice for a server that stays.
+const REMOVAL: &str = "remove it from the Compose file, and ";
 
 /// Returns the ZooKeeper services in the brokers' `zookeeper.connect`, and their peers. Others may serve another
 /// application.
@@ -34,15 +37,31 @@ pub(super) fn ensemble<'a>(cluster: &Cluster<'_>, files: &ComposeFiles<'a>) -> a
             Properties::decode(Path::new(secrets::PROPERTIES), &config)?.resolved(&cluster.plan.view);
         text.extend([properties.get(ZOOKEEPER_CONNECT).unwrap_or_default(), " "]);
     }
+    // With an address of the host in `zookeeper.connect`, only the dependencies name the servers.
+    if named_in(&text).is_empty() {
+        for broker in broker_services(cluster) {
+            let documents = files.before_migration(broker)?;
+            text.extend(
+                documents
+                    .iter()
+                    .map(|it| it["services"][broker]["depends_on"].to_string()),
+            );
+        }
+    }
     for service in named_in(&text) {
         text.extend(files.parts(service).map(|part| part["environment"].to_string()));
     }
     Ok(named_in(&text))
 }
 
-/// Removes the ensemble from the files. Its containers keep running, because other services may still need them.
-pub(super) fn remove(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<Vec<Finding>> {
-    let mut files = project.read()?;
+/// Removes the ensemble from the files, unless anything else uses it. `has_sessions` is true if an application is
+/// connected. The containers keep running.
+pub(super) fn remove(
+    project: &Project,
+    cluster: &Cluster<'_>,
+    has_sessions: bool,
+) -> anyhow::Result<Vec<Finding>> {
+    let mut files = project.edit(cluster)?;
     pin(cluster, &mut files)?;
     let ensemble = ensemble(cluster, &files)?;
     for service in &ensemble {
@@ -54,41 +73,70 @@ pub(super) fn remove(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result
             files.save(service)?;
         }
     }
-    let names = project.zookeepers.values().flatten().cloned().collect_vec();
-    let mut findings = Vec::new();
-    for (name, service) in entries(&project.resolve(&project.files)?["services"]) {
-        let keys = references(service, &names);
-        if ensemble.contains(&name.as_str()) || keys.is_empty() {
-            continue;
+    let mut findings = retire(cluster, &mut files, has_sessions)?;
+    let command = project.advice("up -d --remove-orphans");
+    let servers = Vec::from_iter(project.zookeepers.keys().map(String::as_str));
+    for container in project.containers_of(&servers)? {
+        let service = container.service();
+        let (problem, first_step) = match (files.defines(service), ensemble.contains(&service)) {
+            (false, _) => ("ZooKeeper's container still exists", ""),
+            (true, true) => (
+                "it stays, because a service refers to it or an application is connected",
+                REMOVAL,
+            ),
+            (true, false) => ("it stays, because zookeeper.connect did not name it", REMOVAL),
+        };
+        let fix = format!("once nothing needs it, {first_step}run `{command}`, which keeps its volumes");
+        let finding = Code::ZookeeperStillReferenced.at(format!("service {service}"), problem);
+        findings.push(finding.with_advice("Kafka does not use it", fix));
+    }
+    files.write(WriteOrder::OverrideFirst)?;
+    Ok(findings)
+}
+
+/// Edits `files` as [`remove`] does. Returns a finding for each service that uses the ensemble.
+pub(super) fn retire(
+    cluster: &Cluster<'_>,
+    files: &mut ComposeFiles<'_>,
+    has_sessions: bool,
+) -> anyhow::Result<Vec<Finding>> {
+    let (project, ensemble) = (files.project, ensemble(cluster, files)?);
+    let nodes = service_names(cluster, cluster.plan.manifest.nodes.iter().map(|node| node.id))?;
+    let resolved = project.resolve(&project.files)?;
+    let hosts = Vec::from_iter(
+        ensemble
+            .iter()
+            .flat_map(|server| project.zookeepers[*server].clone()),
+    );
+    let mounts = ensemble
+        .iter()
+        .flat_map(|server| files.parts(server))
+        .flat_map(|part| items(&part["volumes"]));
+    let volumes = mounts.map(|mount| source(mount).to_owned()).collect_vec();
+    let others = entries(&resolved["services"])
+        .filter(|(name, _)| !nodes.contains(name) && !project.zookeepers.contains_key(*name));
+    let findings = others.filter_map(|(name, service)| {
+        let keys = references(service, &hosts, &volumes);
+        let problem = format!("ZooKeeper appears in {}", keys.join(", "));
+        (!keys.is_empty()).then(|| Code::ZookeeperStillReferenced.at(format!("service {name}"), problem))
+    });
+    let findings = findings.collect_vec();
+    if findings.is_empty() && !has_sessions {
+        for document in &mut files.documents {
+            definition::remove_services(document, &ensemble);
         }
-        findings.push(Code::ZookeeperStillReferenced.at(
-            format!("service {name}"),
-            format!("ZooKeeper appears in {}", keys.join(", ")),
-        ));
-        if keys.contains(&"healthcheck") {
-            files
-                .documents
-                .iter_mut()
-                .for_each(|document| ignore_health(document, name));
+        for key in &volumes {
+            definition::undeclare_unused(&mut files.documents, key);
         }
     }
-    files.remove_services(&ensemble);
-    files.write(WriteOrder::OverrideFirst)?;
-    for container in project
-        .containers()?
-        .iter()
-        .filter(|it| project.zookeepers.contains_key(it.service()))
-    {
-        let service = container.service();
-        let fix = if ensemble.contains(&service) {
-            let command = project.advice("up -d --remove-orphans");
-            format!("once no service needs it, run `{command}`, which keeps its volumes")
-        } else {
-            "zookeeper.connect did not name it; remove it once no service needs it".to_owned()
-        };
-        let finding = Code::ZookeeperStillReferenced
-            .at(format!("service {service}"), "ZooKeeper's container still exists");
-        findings.push(finding.with_advice("Kafka does not use it", fix));
+    // A server that stays gets its own definition back, so that the next `up` does not restart it.
+    let originals = files.originals()?;
+    for (document, original) in files.documents.iter_mut().zip(originals) {
+        for server in project.zookeepers.keys() {
+            if document["services"][server].is_object() {
+                mounts::unpin(document, server, &original["services"][server], &[]);
+            }
+        }
     }
     Ok(findings)
 }
@@ -148,29 +196,23 @@ fn restore_service(document: &mut Value, saved: &Value, name: &str, servers: &[&
     }
 }
 
-/// Lets the dependents of a service start although its health check fails.
-fn ignore_health(document: &mut Value, name: &str) {
-    for (_, service) in services(document) {
-        if service["depends_on"][name]["condition"] == "service_healthy" {
-            service["depends_on"][name]["condition"] = json!("service_started");
-        }
-    }
-}
-
-/// Returns the keys and variables of a resolved service that refer to ZooKeeper.
-fn references<'a>(service: &'a Value, hosts: &[String]) -> Vec<&'a str> {
-    let commands = ["command", "entrypoint", "healthcheck"].map(|key| (key, &service[key]));
+/// Returns the keys and variables of a resolved service that refer to ZooKeeper: to one of its `hosts`, which include the
+/// names of its services, or to one of its `volumes`.
+fn references<'a>(service: &'a Value, hosts: &[String], volumes: &[String]) -> Vec<&'a str> {
+    let keys = ["command", "depends_on", "entrypoint", "healthcheck"].map(|key| (key, &service[key]));
     let variables = entries(&service["environment"]).map(|(key, value)| (key.as_str(), value));
     let refers = |(key, value): &(&str, &Value)| {
         let text = value.to_string().replace("\\n", " ");
         key.contains("ZOOKEEPER") || text.contains("--zookeeper ") || mentions(&text, hosts)
     };
-    commands
+    let shares_volume = items(&service["volumes"])
+        .any(|mount| mount["type"] == "volume" && volumes.iter().any(|key| key == source(mount)));
+    let found = keys
         .into_iter()
         .chain(variables)
         .filter(refers)
-        .map(|(key, _)| key)
-        .collect()
+        .map(|(key, _)| key);
+    found.chain(shares_volume.then_some("volumes")).collect()
 }
 
 fn mentions(text: &str, names: &[String]) -> bool {
@@ -180,6 +222,8 @@ fn mentions(text: &str, names: &[String]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -198,9 +242,14 @@ mod tests {
     #[test]
     fn references_match_whole_host_names() {
         let service = json!({
+            "depends_on": {"zk": {"condition": "service_started"}},
             "healthcheck": {"test": ["CMD", "nc", "zk", "2181"]},
             "environment": {"HOSTS": "a:1,zk:2181", "OTHER": "solr-zk:2181"},
+            "volumes": [{"type": "volume", "source": "data", "target": "/backup"}],
         });
-        assert_eq!(references(&service, &["zk".to_owned()]), ["healthcheck", "HOSTS"]);
+        assert_eq!(
+            references(&service, &["zk".to_owned()], &["data".to_owned()]),
+            ["depends_on", "healthcheck", "HOSTS", "volumes"]
+        );
     }
 }

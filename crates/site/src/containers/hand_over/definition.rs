@@ -4,15 +4,16 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_config::environment;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, CONTROLLER_QUORUM_VOTERS, LISTENERS, PROCESS_ROLES};
+use kraft_bridge_config::{Properties, environment};
 use kraft_bridge_node::kafka::jvm::{DEFAULT_JMX, NO_DNS_CACHE};
-use kraft_bridge_node::kafka::variables::HEAP;
+use kraft_bridge_node::kafka::variables::{HEAP, READ_BY_JAVA};
 use kraft_bridge_node::kafka::{Settings, encode};
 use kraft_bridge_plan::Manifest;
+use kraft_bridge_plan::check::{Redundancy, redundancy};
 use kraft_bridge_protocol::{NodeId, properties};
 
-use super::{ADVERTISED, Entrypoint, IMAGE_UID};
+use super::{ADVERTISED, Entrypoint, IMAGE_UID, is_successor};
 use crate::containers::transfer::Files;
 use crate::containers::variables::{CARRIED, JMX, LOG_DIR, LOG_DIR_DEFAULT, LOGGING, OPTIONS, Variables};
 use crate::containers::{User, Workload, references};
@@ -26,7 +27,7 @@ pub(super) const LOG_LEVELS: [&str; 3] = [
 /// The variables from which both entrypoints derive the options of JMX.
 const JMX_INPUTS: [&str; 3] = ["KAFKA_JMX_PORT", "KAFKA_JMX_HOSTNAME", JMX];
 /// The heap that Kafka's script applies anyway.
-const DEFAULT_HEAP: [&str; 2] = ["-Xmx1G", "-Xms1G"];
+const DEFAULT_HEAP: [&str; 4] = ["-Xmx1G", "-Xms1G", "-Xmx1024m", "-Xms1024m"];
 /// The variables that name a file in `/etc/kafka/secrets`, each with the one that an entrypoint derives from it. It
 /// reads the last two only if clients authenticate with certificates.
 const TLS_FILES: [(&str, &str); 5] = [
@@ -89,6 +90,30 @@ impl Definition {
         Ok(definition)
     }
 
+    /// Removes the settings that have no effect, and that the old image has added to the `rendered` ones. `own` has the
+    /// owner's variables. Those stay unless Kafka would not know their new names.
+    pub(in crate::containers) fn drop_redundant(&mut self, rendered: &Settings, own: &Variables) {
+        let entries = self
+            .settings
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.as_str()));
+        let file = Properties::default().with_overrides(entries);
+        self.settings.retain(|key, value| {
+            let Some(name) = environment::variable(key).filter(|name| !names_file(name)) else {
+                return true;
+            };
+            let is_kept = match redundancy(&file, key).filter(|_| rendered.get(key) == Some(value)) {
+                None => true,
+                Some(Redundancy::Default) => own.keys().any(|old| is_successor(old, &name)),
+                Some(Redundancy::Unknown) => own.contains_key(&name) && !environment::is_image_key(key),
+            };
+            if !is_kept {
+                self.variables.remove(&name);
+            }
+            is_kept
+        });
+    }
+
     /// Removes the variables that only a direct start needs.
     fn drop_defaults(&mut self, own: &Variables, is_only_node: bool) {
         if is_only_node && let Some(options) = self.variables.get_mut(OPTIONS) {
@@ -105,7 +130,7 @@ impl Definition {
             HEAP | JMX | OPTIONS => !value
                 .split_whitespace()
                 .all(|it| DEFAULT_HEAP.contains(&it) || DEFAULT_JMX.contains(&it)),
-            _ => true,
+            _ => !(value.is_empty() && READ_BY_JAVA.contains(&name.as_str())),
         });
     }
 
@@ -166,6 +191,12 @@ impl Definition {
             variables.insert(ADVERTISED.to_owned(), advertised.replace("SSL://", r"SSL\://"));
         }
     }
+}
+
+/// Returns the file from which an entrypoint reads the password `variable`, if the `own` variables name one.
+pub(in crate::containers) fn credentials_file(own: &Variables, variable: &str) -> Option<String> {
+    let (name, _) = TLS_FILES.iter().find(|(_, derived)| *derived == variable)?;
+    Some(format!("/etc/kafka/secrets/{}", own.get(*name)?))
 }
 
 pub(super) fn names_file(variable: &str) -> bool {

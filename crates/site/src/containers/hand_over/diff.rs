@@ -5,20 +5,22 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use diffy::DiffOptions;
 use itertools::Itertools;
 
+use super::jaas;
 use super::shown::is_shown_variable;
+use crate::containers::compose::READ_PASSWORD;
 
 /// The keys of Compose and Kubernetes whose values, or whose lists' items, are shown.
 #[rustfmt::skip]
 const PUBLIC_KEYS: &[&str] = &[
     "allowPrivilegeEscalation", "apiVersion", "automountServiceAccountToken", "claimName", "condition", "containerPort",
-    "container_name", "cpu", "defaultMode", "depends_on", "enableServiceLinks", "env_file", "expose", "external",
-    "failureThreshold", "fieldPath", "fsGroup", "fsGroupChangePolicy", "group_add", "hostname", "image", "imagePullPolicy",
-    "initialDelaySeconds", "interval", "links", "memory", "mountPath", "name", "networks", "path", "periodSeconds", "port",
+    "container_name", "cpu", "defaultMode", "depends_on", "driver", "enableServiceLinks", "env_file", "expose", "external",
+    "failureThreshold", "fieldPath", "file", "fsGroup", "fsGroupChangePolicy", "group_add", "hostname", "image", "imagePullPolicy",
+    "initialDelaySeconds", "interval", "links", "memory", "mountPath", "name", "network_mode", "networks", "path", "periodSeconds", "port",
     "ports", "priorityClassName", "profiles", "protocol", "readOnly", "readOnlyRootFilesystem", "read_only", "restart",
-    "restartPolicy", "retries", "runAsGroup", "runAsNonRoot", "runAsUser", "secretName", "serviceAccount",
+    "restartPolicy", "retries", "runAsGroup", "runAsNonRoot", "runAsUser", "secretName", "service", "serviceAccount",
     "serviceAccountName", "source", "start_period", "stop_grace_period", "subPath", "subPathExpr", "supplementalGroups",
     "target", "terminationGracePeriodSeconds", "timeout", "timeoutSeconds", "tmpfs", "topologyKey", "type", "user",
-    "volumes", "weight",
+    "version", "volumes", "weight",
 ];
 /// The keys below which `key` selects an entry of a Secret or a ConfigMap.
 const REFERENCES: [&str; 3] = ["secretKeyRef", "configMapKeyRef", "items"];
@@ -140,9 +142,16 @@ fn is_shown_entry(parent: &str, key: &str, value: &str, variable: &str) -> bool 
         ("env", "name") => true,
         ("env", "value") => is_shown_variable(variable, unquoted),
         ("env" | "environment", _) => is_shown_variable(key, unquoted),
+        ("healthcheck", "test") if is_port_check(unquoted) => true,
         (_, "key") => REFERENCES.contains(&parent),
         _ => PUBLIC_KEYS.contains(&key) || is_shown_variable(key, unquoted),
     }
+}
+
+/// Returns true for the health check that a Compose service gets.
+fn is_port_check(command: &str) -> bool {
+    let address = command.strip_prefix("bash -c '</dev/tcp/");
+    address.is_some_and(|address| !address.contains(char::is_whitespace))
 }
 
 fn scope_below<'a>(parent: &'a str, key: &'a str, value: &str) -> Scope<'a> {
@@ -168,17 +177,25 @@ fn list_item(parent: &str, item: &str) -> String {
 }
 
 /// Returns the text that is shown for a word of a command, or for a line of a script.
-fn command_line(line: &str) -> &str {
+fn command_line(line: &str) -> String {
+    // Compose files escape each dollar sign.
+    let unescaped = line.replace("$$", "$");
     let is_shown = match line.split_whitespace().collect_vec()[..] {
-        ["sh" | "bash" | "-c" | "|" | "|-" | "esac"] => true,
-        ["exec", program] => program.strip_prefix('/').is_some_and(is_name),
-        ["export", assignment] => {
-            let parts = assignment.split_once('=');
-            parts.is_some_and(|(name, value)| {
-                is_name(name) && is_shown_variable(name, value) && !value.contains(';')
-            })
-        }
-        _ => false,
+        ["sh" | "bash" | "-c" | "-ec" | "|" | "|-" | "esac"] => true,
+        ["exec", ref programs @ ..] => programs
+            .iter()
+            .all(|program| program.strip_prefix('/').is_some_and(is_name)),
+        ["unset", ref names @ ..] => names.iter().all(|name| is_name(name)),
+        ["export", assignment, ref rest @ ..] => match assignment.split_once('=') {
+            Some((name, value))
+                if rest.is_empty() && is_shown_variable(name, value) && !value.contains(';') =>
+            {
+                is_name(name)
+            }
+            Some((name, _)) if is_name(name) => return format!("export {name}={REDACTED}"),
+            _ => false,
+        },
+        _ => unescaped == jaas::write_command() || READ_PASSWORD.lines().contains(unescaped.as_str()),
     };
-    if is_shown { line } else { REDACTED }
+    if is_shown { line } else { REDACTED }.to_owned()
 }

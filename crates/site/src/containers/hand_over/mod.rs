@@ -22,7 +22,7 @@ use kraft_bridge_plan::{Manifest, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::error_message;
 
-pub(super) use self::definition::Definition;
+pub(super) use self::definition::{Definition, credentials_file};
 pub(super) use self::diff::diff;
 use super::images::repository;
 use super::{Cluster, Workload};
@@ -30,6 +30,7 @@ use super::{Cluster, Workload};
 /// The variable by which an ordinary definition is recognized.
 pub(super) const ROLES: &str = "KAFKA_PROCESS_ROLES";
 pub(super) const NODE_ID: &str = "KAFKA_NODE_ID";
+pub(super) const LISTENERS: &str = "KAFKA_LISTENERS";
 pub(super) const ADVERTISED: &str = "KAFKA_ADVERTISED_LISTENERS";
 /// The volume that both images declare, and that their user and the group root can write.
 pub(super) const DATA_VOLUME: &str = "/var/lib/kafka/data";
@@ -115,6 +116,17 @@ pub(super) fn new_name(variable: &str) -> String {
         name if name == "KAFKA_BROKER_ID" => NODE_ID.to_owned(),
         name => name,
     }
+}
+
+/// Returns true if the variable `new` of an ordinary definition replaces the owner's variable `old`.
+pub(super) fn is_successor(old: &str, new: &str) -> bool {
+    // The images differ in how they spell a listener's name that has an underscore.
+    new_name(old).replace("__", "_") == new.replace("__", "_")
+}
+
+/// Returns true if some release of Kafka defines a key.
+pub(super) fn is_kafka_config(key: &str) -> bool {
+    is_shown(key, "") || is_secret_config(key, "")
 }
 
 pub(super) fn mentions_secret(text: &str) -> bool {

@@ -31,7 +31,9 @@ pub(in crate::containers) fn definition(id: i32, settings: &str) -> Definition {
         image: "new".to_owned(),
         user: User::default(),
         config: format!("node.id={id}\n{settings}").into_bytes(),
-        environment: variables("KAFKA_HEAP_OPTS=-Xmx1G -Xms1G\nKRAFT_BRIDGE_VARIABLES="),
+        environment: variables(
+            "KAFKA_HEAP_OPTS=-Xmx1024m -Xms1G\nJAVA_TOOL_OPTIONS=\nKRAFT_BRIDGE_VARIABLES=",
+        ),
         files: Default::default(),
     };
     let manifest = serde_json::from_value(manifest).unwrap();

@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_migration::secrets::{is_secret_config, is_shown, shown};
+use kraft_bridge_migration::secrets::{is_shown, shown};
 use kraft_bridge_node::kafka::Settings;
 use kraft_bridge_node::task::excerpt;
 use kraft_bridge_protocol::properties;
 
 use super::shown::{is_shown_option, is_shown_variable};
-use super::{Definition, is_secret};
+use super::{Definition, is_kafka_config, is_secret};
 use crate::containers::Exec;
 use crate::process::quote_end;
 
@@ -61,9 +61,7 @@ impl Definition {
 
     fn differences(&self, rendered: &Settings) -> Vec<String> {
         // An entrypoint also renders variables that are not Kafka's configs.
-        let known = rendered
-            .keys()
-            .filter(|key| is_shown(key, "") || is_secret_config(key, ""));
+        let known = rendered.keys().filter(|key| is_kafka_config(key));
         let difference = |key: &String| {
             let values = [rendered, &self.settings].map(|it| it.get(key).map(|it| it.trim()));
             let [actual, expected] =

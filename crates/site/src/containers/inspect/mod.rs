@@ -43,7 +43,13 @@ pub struct Inspected {
 ///
 /// Fails if the container or one of the broker's files cannot be read.
 pub(crate) fn inspect(candidate: &Candidate) -> anyhow::Result<Option<Inspected>> {
-    ContainerProcess::find(&candidate.exec)?.map_or(Ok(None), |process| read_broker(candidate, &process))
+    let Some(mut process) = ContainerProcess::find(&candidate.exec)? else {
+        return Ok(None);
+    };
+    if candidate.has_host_network {
+        process.addresses.clear();
+    }
+    read_broker(candidate, &process)
 }
 
 fn read_broker(candidate: &Candidate, process: &ContainerProcess) -> anyhow::Result<Option<Inspected>> {
@@ -80,7 +86,16 @@ fn read_broker(candidate: &Candidate, process: &ContainerProcess) -> anyhow::Res
     let storage = |path: &Path| {
         let mut pairs = candidate.volumes.iter().zip(&volumes);
         let real = pairs.find_map(|(named, real)| Some(real.join(path.strip_prefix(named).ok()?)));
-        real.map_or(Storage::Container, |real| mounts.storage(&real, &data))
+        let innermost = candidate
+            .volumes
+            .iter()
+            .filter(|volume| path.starts_with(volume))
+            .max();
+        let is_anonymous = innermost.is_some_and(|volume| candidate.anonymous_volumes.contains(volume));
+        match real.map(|real| mounts.storage(&real, &data)) {
+            Some(Storage::OtherVolume) if is_anonymous => Storage::Container,
+            storage => storage.unwrap_or(Storage::Container),
+        }
     };
     environment
         .retain(|name, value| name != variables::LOG_DIR || storage(Path::new(value)) != Storage::Container);
@@ -286,10 +301,8 @@ fn read_origin(
     settings: Settings,
 ) -> anyhow::Result<Origin> {
     let installation = check::installation(&candidate.exec, process.home().as_deref())?;
-    // Docker's default host name is the start of the container's id.
     let name = &process.host_name;
-    let is_random = name.len() == 12 && name.chars().all(|it| it.is_ascii_hexdigit());
-    let is_repeatable = !(is_random && settings.values().any(|value| value.contains(name)));
+    let is_repeatable = !(is_generated_hostname(name) && settings.values().any(|value| value.contains(name)));
     let is_generated = process.variables.contains_key(variables::CARRIED)
         || settings.get(PROCESS_ROLES).is_some_and(|it| !it.is_empty());
     Ok(Origin {
@@ -300,6 +313,11 @@ fn read_origin(
         settings,
         is_generated,
     })
+}
+
+/// Returns true for Docker's default host name, which is the start of the container's id.
+pub(super) fn is_generated_hostname(name: &str) -> bool {
+    name.len() == 12 && name.chars().all(|char| char.is_ascii_hexdigit())
 }
 
 /// Returns a blocker for each setting that has one of the container's `addresses`.

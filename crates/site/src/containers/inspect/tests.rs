@@ -43,6 +43,8 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
         variables: Vec::new(),
         values: Variables::new(),
         volumes: vec![root.join("data")],
+        anonymous_volumes: Vec::new(),
+        has_host_network: false,
         is_rolled_back: false,
         placement: Vec::new(),
     };
@@ -105,6 +107,8 @@ fn value_that_depends_on_the_pods_host_is_a_blocker() {
         variables: Vec::new(),
         values: Variables::new(),
         volumes: Vec::new(),
+        anonymous_volumes: Vec::new(),
+        has_host_network: false,
         is_rolled_back: false,
         placement: vec![
             ("status.hostIP", "10.0.0.2".into()),

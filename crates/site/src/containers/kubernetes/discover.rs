@@ -121,6 +121,8 @@ impl StatefulSet {
                     },
                     values: values.clone(),
                     volumes: volumes.clone(),
+                    anonymous_volumes: Vec::new(),
+                    has_host_network: false,
                     placement: placement(&pod),
                 });
             }

@@ -46,6 +46,7 @@ use self::hand_over::{is_handed_over, own_template};
 use self::kubectl::Kubectl;
 use self::object::{is_terminating, name, named, pod_spec};
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup, bundle};
+use crate::ZookeeperUsers;
 use crate::containers::json::{items, text};
 
 const CLUSTER_LABEL: &str = "kraft-bridge/cluster";
@@ -294,7 +295,7 @@ impl Platform for StatefulSet {
         self.try_templates(cluster, nodes)
     }
 
-    fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables> {
-        self.finish_run(cluster, uses_zookeeper)
+    fn finish(&self, cluster: &Cluster<'_>, users: ZookeeperUsers) -> anyhow::Result<Deliverables> {
+        self.finish_run(cluster, users == ZookeeperUsers::Kafka)
     }
 }

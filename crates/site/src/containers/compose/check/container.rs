@@ -7,8 +7,8 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use serde_json::Value;
 
 use super::{at, unsupported};
-use crate::containers::compose::definition;
 use crate::containers::compose::engine::Container;
+use crate::containers::compose::{definition, password};
 use crate::containers::json::{entries, items, strings};
 
 /// Reports how a container differs from the resolved files, without the values of variables.
@@ -31,7 +31,8 @@ pub(super) fn differences(container: &Container, resolved: &Value) -> Vec<Findin
         let is_copied = mount.is_anonymous()
             && container.is_held()
             && definition::is_handed_over(&resolved["services"][container.service()]);
-        if !is_equal && !is_copied && !definition::is_private(&mount.source) {
+        let is_own = definition::is_private(&mount.source) || mount.name.ends_with(password::VOLUME);
+        if !is_equal && !is_copied && !is_own {
             problems.push(format!(
                 "only the container mounts {} at {}",
                 mount.origin(),

@@ -4,7 +4,8 @@ mod container;
 #[cfg(test)]
 mod tests;
 
-use std::net::IpAddr;
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, TcpListener};
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
@@ -13,7 +14,7 @@ use serde_json::Value;
 use self::container::{differences, random_ports, upcoming_edits};
 use super::engine::Container;
 use super::files::ComposeFiles;
-use super::{Project, broker_services, definition, zookeeper};
+use super::{Project, broker_services, controller_name, definition, extends, service_name, zookeeper};
 use crate::containers::Cluster;
 use crate::containers::json::items;
 
@@ -27,6 +28,9 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
         project.containers()?,
     );
     let mut findings = controllers(cluster, &files, &resolved, &containers);
+    if project.network.is_host() {
+        findings.extend(taken_ports(cluster, &files)?);
+    }
     for (id, broker) in &cluster.deployment.brokers {
         let name = broker.name.as_str();
         let own = containers
@@ -38,7 +42,9 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
             &files.parts(name).collect_vec(),
             &resolved,
             own.len(),
+            project.network.is_host(),
         ));
+        findings.extend(files.parts(name).filter_map(|part| expanded(name, part)));
         let config = cluster.original_workload(*id)?.config;
         for container in own {
             findings.extend(differences(container, &resolved));
@@ -72,13 +78,12 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
             ));
         }
     }
-    findings.extend(try_edit(cluster, files)?);
+    findings.extend(try_edit(project, cluster, &files));
     Ok(findings)
 }
 
 /// Edits every broker and removes ZooKeeper, without writing the result.
-fn try_edit(cluster: &Cluster<'_>, mut files: ComposeFiles<'_>) -> anyhow::Result<Vec<Finding>> {
-    let project = files.project;
+fn try_edit(project: &Project, cluster: &Cluster<'_>, files: &ComposeFiles<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in project.files.iter().zip(&files.texts) {
         let mut words = text
@@ -91,20 +96,40 @@ fn try_edit(cluster: &Cluster<'_>, mut files: ComposeFiles<'_>) -> anyhow::Resul
             );
         }
     }
-    for service in broker_services(cluster) {
-        files.parts_mut(service).for_each(definition::hold);
-    }
-    let ensemble = zookeeper::ensemble(cluster, &files)?;
-    files.remove_services(&ensemble);
-    if let Err(error) = files.render() {
+    let edit = || {
+        let mut files = project.edit(cluster)?;
+        // Compose must read an expanded `extends` as before.
+        if files.new_texts()? != files.texts {
+            files.render()?;
+        }
+        for service in broker_services(cluster) {
+            files.parts_mut(service).for_each(definition::hold);
+        }
+        zookeeper::retire(cluster, &mut files, false)?;
+        files.render()
+    };
+    if let Err(error) = edit() {
         let problem = format!("cannot edit the brokers and remove ZooKeeper: {error:#}");
         findings.push(Code::ComposeUnsupported.at(format!("project {}", project.name), problem));
     }
-    Ok(findings)
+    findings
+}
+
+/// Reports a broker whose first edit ends its connection to another file.
+fn expanded(name: &str, part: &Value) -> Option<Finding> {
+    let file = extends::base(part)?.0?;
+    let problem = format!("`extends` is replaced by the definition from {file}, which is not edited");
+    Some(at(Code::ComposeFeatureLost, name, problem))
 }
 
 /// Reports the features of a broker's definition that the edits or the temporary containers cannot reproduce.
-fn features(name: &str, parts: &[&Value], resolved: &Value, running: usize) -> Vec<Finding> {
+fn features(
+    name: &str,
+    parts: &[&Value],
+    resolved: &Value,
+    running: usize,
+    is_on_host: bool,
+) -> Vec<Finding> {
     let service = &resolved["services"][name];
     let is_scaled = [&service["scale"], &service["deploy"]["replicas"]]
         .iter()
@@ -122,18 +147,13 @@ fn features(name: &str, parts: &[&Value], resolved: &Value, running: usize) -> V
             INLINE,
         ),
         (
-            parts.iter().any(|part| !part["extends"].is_null()),
-            "it uses `extends`",
-            INLINE,
-        ),
-        (
             is_scaled || running > 1,
             "it does not have exactly one replica",
             "define one service for each broker, with that broker's volumes and host name",
         ),
         (
-            !service["network_mode"].is_null(),
-            "it sets `network_mode`",
+            !service["network_mode"].is_null() && !is_on_host,
+            "it sets `network_mode`, and not every broker uses the host's network",
             "attach it to a Compose network, or plan with --broker-config and apply with --hook",
         ),
         (
@@ -174,8 +194,14 @@ fn controllers(
     let mut findings = Vec::new();
     let voters = cluster.plan.manifest.voters();
     for (id, endpoint) in &voters {
-        let host = &endpoint.host;
+        let is_on_host = files.project.network.is_host();
+        let host = &if is_on_host {
+            controller_name(*id)
+        } else {
+            endpoint.host.clone()
+        };
         let is_valid = match cluster.deployment.brokers.get(id) {
+            Some(_) if is_on_host => true,
             Some(broker) => containers
                 .iter()
                 .filter(|it| it.service() == broker.name)
@@ -186,7 +212,7 @@ fn controllers(
                         .iter()
                         .any(|it| it.service() != host && it.names().contains(host));
                 let is_name = host != "localhost" && host.parse::<IpAddr>().is_err();
-                let is_unique = voters.values().filter(|other| other.host == *host).count() == 1;
+                let is_unique = voters.values().filter(|other| other.host == *host).count() <= 1;
                 is_name
                     && is_unique
                     && (is_free
@@ -203,6 +229,31 @@ fn controllers(
         }
     }
     findings
+}
+
+/// Reports the controllers whose port in the host's network is in use, until their services are edited.
+fn taken_ports(cluster: &Cluster<'_>, files: &ComposeFiles<'_>) -> anyhow::Result<Vec<Finding>> {
+    let mut findings = Vec::new();
+    for (id, endpoint) in cluster.plan.manifest.voters() {
+        let service = service_name(cluster, id)?;
+        if !files.is_managed(&service) && !files.is_handed_over(&service) && is_port_taken(endpoint.port) {
+            let finding = Code::AddressUnusable.at(
+                endpoint.to_string(),
+                format!("the port of controller {id} is in use"),
+            );
+            findings.push(
+                finding.with_fix(
+                    "stop the program that uses it, or create a new plan, which chooses a free port",
+                ),
+            );
+        }
+    }
+    Ok(findings)
+}
+
+/// Returns true if a program listens on a port of this host, which is also the engine's.
+pub fn is_port_taken(port: u16) -> bool {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
 }
 
 fn at(code: Code, service: &str, problem: impl Into<String>) -> Finding {

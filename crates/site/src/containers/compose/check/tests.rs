@@ -44,10 +44,11 @@ fn random_port_blocks_only_if_it_is_advertised() {
 
 #[test]
 fn unsupported_features_are_blockers() {
-    let count = |service: Value| features("k", &[&service], &json!({"services": {"k": service}}), 1).len();
+    let count =
+        |service: Value| features("k", &[&service], &json!({"services": {"k": service}}), 1, false).len();
     assert_eq!(count(json!({"scale": 1, "volumes": ["${A:-./a}:/data"]})), 0);
     assert_eq!(
-        count(json!({"scale": 2, "volumes": ["./a:${A}"], "extends": "base"})),
+        count(json!({"scale": 2, "volumes": ["./a:${A}"], "network_mode": "bridge"})),
         3
     );
 }
@@ -63,4 +64,14 @@ fn anonymous_data_volume_is_reported_until_it_is_pinned() {
     };
     assert_eq!(codes("other"), [Code::AnonymousVolume, Code::HealthCheckReplaced]);
     assert_eq!(codes(&volume), [Code::HealthCheckReplaced]);
+}
+
+#[test]
+fn only_an_extended_file_is_reported() {
+    let code = |extends| expanded("k", &json!({"extends": extends})).map(|finding| finding.code);
+    assert_eq!(code(json!("other")), None);
+    assert_eq!(
+        code(json!({"file": "base.yaml", "service": "other"})),
+        Some(Code::ComposeFeatureLost)
+    );
 }

@@ -7,10 +7,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
+use kraft_bridge_plan::Host;
 use serde_json::{Value, json};
 
 use super::engine::Mount;
-use super::{BUNDLE_MOUNT, CONFIG_MOUNT, PRIVATE_DIRECTORY, environment};
+use super::mounts::read_only_mount;
+use super::{BUNDLE_MOUNT, CONFIG_MOUNT, PRIVATE_DIRECTORY, environment, password};
 use crate::containers::hand_over::ROLES;
 use crate::containers::json::{entries, items, push, remove, text};
 use crate::containers::workload::HOLD;
@@ -28,7 +30,7 @@ const REMOVED_KEYS: [&str; 6] = [
 const REPLACED_KEYS: [&str; 3] = ["entrypoint", "healthcheck", "user"];
 pub(super) const DEPENDENCY_KEYS: [&str; 2] = ["depends_on", "links"];
 /// The keys that a dedicated controller copies from a broker.
-const INHERITED_KEYS: [&str; 15] = [
+const INHERITED_KEYS: [&str; 16] = [
     "configs",
     "dns",
     "dns_search",
@@ -37,6 +39,7 @@ const INHERITED_KEYS: [&str; 15] = [
     "group_add",
     "links",
     "logging",
+    "network_mode",
     "networks",
     "platform",
     "profiles",
@@ -60,8 +63,8 @@ pub(super) struct Launch<'a> {
     /// The private files by mount point, relative to the project's directory.
     pub(super) mounts: BTreeMap<PathBuf, PathBuf>,
     pub(super) needs_bundle: bool,
-    /// The port for the health check; `None` if the service has no check.
-    pub(super) health_port: Option<u16>,
+    /// The host and the port for the health check; `None` if the service has no check.
+    pub(super) listener: Option<(Host, u16)>,
 }
 
 /// Makes a service start its program directly.
@@ -77,19 +80,19 @@ pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
     if service["stop_grace_period"].is_null() {
         service["stop_grace_period"] = json!("1m");
     }
-    if let Some(port) = launch.health_port {
-        // Images share no network tool. 0A is the state of a listening socket.
-        let test = format!("grep -qs ':{port:04X} 0*:0000 0A' /proc/net/tcp /proc/net/tcp6");
+    if let Some((host, port)) = &launch.listener {
+        // Images share no network tool, but Kafka's scripts need bash.
+        let test = format!("bash -c '</dev/tcp/{host}/{port}'");
         service["healthcheck"] = json!({"test": test, "interval": "5s", "start_period": "30m"});
     }
     remove_private_mounts(service);
+    // The hand-over may have mounted the origin of such a file.
+    retain(service, "volumes", |entry| {
+        !launch.mounts.contains_key(Path::new(target(entry)))
+    });
     for (target, source) in &launch.mounts {
-        let (source, target) = (format!("./{}", source.display()), target.to_string_lossy());
-        // The short syntax would create a missing source as an empty directory.
-        push(
-            &mut service["volumes"],
-            json!({"type": "bind", "source": escape(&source), "target": escape(&target), "read_only": true}),
-        );
+        let source = escape(&format!("./{}", source.display()));
+        push(&mut service["volumes"], read_only_mount(&source, target));
     }
     if launch.needs_bundle {
         push(
@@ -97,7 +100,7 @@ pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
             json!(format!("{BUNDLE_VOLUME}:{BUNDLE_MOUNT}:ro")),
         );
     }
-    update_bundle_volume(document);
+    update_own_volumes(document);
 }
 
 /// Makes a service idle. It counts as healthy, so that `up` does not fail for its dependents.
@@ -120,8 +123,13 @@ pub(super) fn resume(service: &mut Value) {
     }
 }
 
-/// Returns a service to the user's `own` definition. Its image, host name and volumes stay pinned.
-pub(super) fn release(service: &mut Value, own: &Value, image: &str) {
+/// Returns a service to the user's `own` definition. Its image, host name and volumes stay pinned. The entrypoint must
+/// be able to write the `files` that the broker's configuration names.
+pub(super) fn release(service: &mut Value, own: &Value, image: &str, files: &[&Path]) {
+    retain(service, "volumes", |entry| {
+        !files.contains(&Path::new(target(entry)))
+            || items(&own["volumes"]).map(target).contains(target(entry))
+    });
     copy_keys(
         service,
         own,
@@ -135,9 +143,8 @@ pub(super) fn release(service: &mut Value, own: &Value, image: &str) {
 }
 
 /// Mounts an anonymous volume by its name, so that it survives `down` and a change of the image.
-pub(super) fn pin_volume(document: &mut Value, name: &str, mount: &Mount) {
+pub(super) fn pin_volume(document: &mut Value, name: &str, mount: &Mount, key: &str) {
     let path = mount.destination.to_string_lossy();
-    let key = format!("{name}-{}", mount.name.chars().take(12).collect::<String>());
     let service = &mut document["services"][name];
     retain(service, "volumes", |entry| {
         Path::new(target(entry)) != mount.destination
@@ -150,6 +157,9 @@ pub(super) fn pin_volume(document: &mut Value, name: &str, mount: &Mount) {
 pub(super) fn add_controller(document: &mut Value, name: &str, broker: &str, log_dirs: &[PathBuf]) {
     let mut service = json!({"hostname": name});
     copy_keys(&mut service, &document["services"][broker], &INHERITED_KEYS);
+    if service["network_mode"] == "host" {
+        remove(&mut service, &["hostname"]);
+    }
     if service["networks"].is_object() {
         service["networks"] = entries(&service["networks"])
             .map(|(name, _)| name.clone())
@@ -184,7 +194,7 @@ pub(super) fn depend_on(document: &mut Value, broker: &str, controllers: &[&str]
 pub(super) fn remove_controller(document: &mut Value, name: &str) {
     remove_services(document, &[name]);
     retain(document, "volumes", |key| *key != controller_volume(name));
-    update_bundle_volume(document);
+    update_own_volumes(document);
 }
 
 /// Returns the key of a dedicated controller's volume.
@@ -274,11 +284,7 @@ pub(super) fn target(entry: &Value) -> &str {
 
 /// Splits the short syntax of a mount. The colon in `${NAME:-default}` separates nothing.
 fn fields(entry: &Value) -> impl Iterator<Item = &str> {
-    let mut depth = 0;
-    text(entry).split(move |c| {
-        depth += i64::from(c == '{') - i64::from(c == '}');
-        c == ':' && depth == 0
-    })
+    environment::elements(text(entry), &[':']).into_iter()
 }
 
 /// Gives `keys` the values that they have in `source`, and removes those that it lacks.
@@ -319,18 +325,34 @@ pub(super) fn volume_names(documents: &[Value]) -> impl Iterator<Item = &str> {
 
 pub(super) fn remove_private_mounts(service: &mut Value) {
     retain(service, "volumes", |entry| {
-        target(entry) != BUNDLE_MOUNT && !entry["source"].as_str().is_some_and(is_private)
+        target(entry) != BUNDLE_MOUNT
+            && source(entry) != password::VOLUME
+            && !entry["source"].as_str().is_some_and(is_private)
     });
 }
 
-/// Declares the bundle's volume as long as a service mounts it.
-fn update_bundle_volume(document: &mut Value) {
-    let mounts = entries(&document["services"]).flat_map(|(_, service)| items(&service["volumes"]));
-    if mounts.map(target).any(|target| target == BUNDLE_MOUNT) {
-        document["volumes"][BUNDLE_VOLUME] = json!({});
-    } else {
-        retain(document, "volumes", |key| key != BUNDLE_VOLUME);
+/// Declares the volumes of the bundle and of the password as long as a service mounts them.
+fn update_own_volumes(document: &mut Value) {
+    for key in [BUNDLE_VOLUME, password::VOLUME] {
+        if is_mounted(document, key) {
+            document["volumes"][key] = json!({});
+        }
+        undeclare_unused(std::slice::from_mut(document), key);
     }
+}
+
+/// Removes the declarations of the volume `key`, unless a service mounts it. The volume itself remains.
+pub(super) fn undeclare_unused(documents: &mut [Value], key: &str) {
+    if !documents.iter().any(|document| is_mounted(document, key)) {
+        for document in documents {
+            retain(document, "volumes", |other| other != key);
+        }
+    }
+}
+
+fn is_mounted(document: &Value, key: &str) -> bool {
+    let mounts = entries(&document["services"]).flat_map(|(_, service)| items(&service["volumes"]));
+    mounts.map(source).contains(key)
 }
 
 /// Protects a text from Compose's interpolation.

@@ -24,7 +24,7 @@ fn manage_with(document: &mut Value, name: &str, needs_bundle: bool) {
         command: vec!["$0".to_owned()],
         mounts: [(CONFIG_MOUNT.into(), ".kraft-bridge/p/1".into())].into(),
         needs_bundle,
-        health_port: Some(9092),
+        listener: Some(("localhost".parse().unwrap(), 9092)),
     };
     manage(document, name, &launch);
 }
@@ -48,7 +48,8 @@ fn release_restores_the_definition_and_keeps_later_edits() {
     manage_with(&mut document, "kafka", false);
     let service = &mut document["services"]["kafka"];
     service["mem_limit"] = json!("2g");
-    release(service, &own, "old");
+    push(&mut service["volumes"], json!("./key:/copied/key:ro"));
+    release(service, &own, "old", &["/copied/key".as_ref(), "/tls".as_ref()]);
     own["mem_limit"] = json!("2g");
     assert_eq!(*service, own);
 }
@@ -64,14 +65,15 @@ fn pin_replaces_the_anonymous_mount() {
             destination: "/kafka".into(),
             ..Mount::default()
         },
+        "kafka-data",
     );
     assert_eq!(
         document["services"]["kafka"]["volumes"],
-        json!(["${STORES:-./tls}:/tls:ro", "kafka-ab:/kafka"])
+        json!(["${STORES:-./tls}:/tls:ro", "kafka-data:/kafka"])
     );
     assert_eq!(
         document["volumes"],
-        json!({"kafka-ab": {"external": true, "name": "ab"}})
+        json!({"kafka-data": {"external": true, "name": "ab"}})
     );
 }
 
