@@ -2,6 +2,8 @@
 set -eu
 [[ $* = */run.sh ]] || exec "$@"
 export KAFKA_HOME=/opt/bitnami/kafka KAFKA_CFG_LOG_DIRS=${KAFKA_CFG_LOG_DIRS:-/bitnami/kafka/data}
+# Bitnami's own settings also end up in the file.
+export KAFKA_CFG_TLS_TYPE=JKS KAFKA_CFG_MAX_REQUEST_SIZE=1048576
 # An alias overrides the variable with the full prefix.
 for alias in KAFKA_{BROKER_ID,ZOOKEEPER_CONNECT,NUM_PARTITIONS,LOG_RETENTION_HOURS}; do
   [[ ! ${!alias-} ]] || export "${alias/_/_CFG_}=${!alias}"

@@ -5,6 +5,7 @@ RUN cd /etc/confluent/docker && for script in bin/*; do mv $script /usr/${script
     mkdir -p /usr/share/java /etc/kafka/secrets /var/lib/kafka/data /var/log/kafka && \
     ln -s /usr/lib/jars/libs /usr/share/java/kafka && cp config/log4j.properties /etc/kafka/ && \
     chown -R 1000:0 /etc/kafka /var/lib/kafka /var/log/kafka && chmod -R g+w /etc/kafka /var/lib/kafka /var/log/kafka
+RUN mkdir -m 1777 /var/tmp
 # A controller fails on the empty list, unless its service unsets the variable.
 ENV CLUSTER_ID="" KAFKA_ADVERTISED_LISTENERS=""
 USER appuser

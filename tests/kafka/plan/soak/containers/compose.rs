@@ -1,4 +1,4 @@
-//! `plan --compose`. No project publishes a port.
+//! `plan --compose`.
 
 use itertools::Itertools;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
@@ -15,7 +15,8 @@ const PROJECT: &str = "--compose compose.yaml";
 const PLAN_ONLINE: &str =
     "plan --compose compose.yaml --method online --accept controller-not-in-certificate --output plan";
 const DIFF_LINE: &str = "+      KAFKA_PROCESS_ROLES: ";
-const UP: &str = "docker compose up --detach";
+pub(super) const ZOOKEEPER_IMAGE: &str = "kraft-bridge-test/zookeeper";
+pub(super) const UP: &str = "docker compose up --detach";
 const VOLUMES: &str = "docker volume ls --quiet";
 
 #[test]
@@ -55,6 +56,7 @@ fn anonymous_volume_migrates_offline_and_reverts() {
     host.kraft_bridge("verify plan", 0);
     let migration = traffic.finish();
 
+    assert!(!host.read_public("compose.yaml").contains(ZOOKEEPER_IMAGE));
     assert_clone_starts(&host, "", "1001");
     assert_result_survives_down(&host);
     assert_served(&host, &[migration]);
@@ -123,14 +125,20 @@ fn tls_brokers_migrate_online_after_a_rollback() {
         assert_contains(&output, expected);
     }
     let file = host.read_public("compose.yaml");
-    for mark in ["<<: *broker", "<<: *settings", "# "] {
+    for mark in [
+        "<<: *broker",
+        "<<: *settings",
+        "# One day",
+        "# Two applications",
+        ZOOKEEPER_IMAGE,
+    ] {
         assert_eq!(
             file.matches(mark).count(),
             original.matches(mark).count(),
             "{mark} in {file}"
         );
     }
-    assert_clone_starts(&host, ".env secrets kafka-private", "1 2 3");
+    assert_clone_starts(&host, ".env secrets", "1 2 3");
     host.shell("rm -r .kraft-bridge && echo RETENTION_HOURS=720 >>.env");
     assert_result_survives_down(&host);
     assert_retention(&host, 2, "720");
@@ -332,20 +340,19 @@ fn roll_back_with_held_nodes(host: &Host) {
     assert!(!output.contains("may be restarting"), "it waited for a held node");
 }
 
-/// Asserts that the Compose file has no ZooKeeper and no secret, and that it alone starts the migrated cluster.
-fn assert_result_survives_down(host: &Host) {
-    let file = host.read_public("compose.yaml");
-    assert!(!file.contains("kraft-bridge-test/zookeeper"), "{file}");
+/// Asserts that the Compose file has no secret, and that it alone starts the migrated cluster.
+pub(super) fn assert_result_survives_down(host: &Host) {
+    host.read_public("compose.yaml");
     down_and_up(host);
     host.kraft_bridge(WAIT_IN_SYNC, 0);
     assert_contains(&host.kraft_bridge("status plan", 0), "finalized");
 }
 
 /// Stops the project, and starts a clone on empty volumes. It gets only what Git tracks, and the files with `secrets`.
-fn assert_clone_starts(host: &Host, secrets: &str, brokers: &str) {
+pub(super) fn assert_clone_starts(host: &Host, secrets: &str, brokers: &str) {
     host.run("docker compose down --remove-orphans");
     let output = host.shell(&format!(
-        "git init -q && git add -A && git checkout-index -a --prefix=../clone/ && test -z \"$(git ls-files '*/*.env')\"
+        "git init -q && git add -A && git checkout-index -a --prefix=../clone/ && test -z \"$(git ls-files kafka-private)\"
         for path in {secrets}; do cp -a $path ../clone; done
         cd ../clone
         export COMPOSE_PROJECT_NAME=clone-$$
@@ -362,7 +369,7 @@ fn down_and_up(host: &Host) {
     host.run(UP);
 }
 
-fn assert_version(host: &Host, services: &[&str], version: &str) {
+pub(super) fn assert_version(host: &Host, services: &[&str], version: &str) {
     for service in services {
         let logs = format!("run docker compose logs {service}");
         wait_for_output(version, || latest_version(&host.script(&logs)));
@@ -370,7 +377,7 @@ fn assert_version(host: &Host, services: &[&str], version: &str) {
 }
 
 /// Returns the name and the start time of each running container of the project.
-fn start_times(host: &Host) -> String {
+pub(super) fn start_times(host: &Host) -> String {
     let names = host.script("run docker compose ps --format {{.Name}}");
     host.script(
         &[

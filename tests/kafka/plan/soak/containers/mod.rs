@@ -1,6 +1,7 @@
 //! Migrations on a real Docker engine and a real Kubernetes, which `tests/harness/containers/host` provides.
 
 mod compose;
+mod day_after;
 mod host;
 mod kubernetes;
 mod traffic;
