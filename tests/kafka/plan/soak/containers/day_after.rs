@@ -85,7 +85,7 @@ fn project_on_the_hosts_network_migrates_online() {
     let plan = "plan --compose compose.yaml --method online --output plan";
     assert_contains(&host.kraft_bridge(plan, 0), "[zookeeper-in-use]");
     host.run(&format!(
-        "docker run --detach --network host {ZOOKEEPER_IMAGE}:1 nc -lk -p 9093 -e true"
+        "docker run --detach --network host {ZOOKEEPER_IMAGE}:1 nc -ll -p 9093 -e true"
     ));
     assert_contains(&host.kraft_bridge(APPLY, 1), "error[address-unusable]");
     host.run("rm -r plan");
