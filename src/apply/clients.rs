@@ -72,7 +72,7 @@ impl Driver<'_> {
         let found = zookeeper_sessions::warnings(&Source::for_plan(self.plan), &ControllerReports::new());
         self.sessions = zookeeper_sessions::CODES
             .into_iter()
-            .find(|code| found.iter().any(|it| it.code == *code));
+            .find(|code| found.iter().any(|finding| finding.code == *code));
         if is_reported {
             let findings = &mut self.console.findings;
             findings.forget(&zookeeper_sessions::CODES);

@@ -61,7 +61,10 @@ pub(super) fn fit_data_volumes(document: &mut Value, service: &str, log_dirs: &[
     let mounts = document["services"][service]["volumes"].clone();
     for mount in items(&mounts).filter(|mount| holds_data(target(mount).as_ref(), log_dirs)) {
         let source = source(mount);
-        let Some(volume) = document.get_mut("volumes").and_then(|it| it.get_mut(source)) else {
+        let Some(volume) = document
+            .get_mut("volumes")
+            .and_then(|volumes| volumes.get_mut(source))
+        else {
             continue;
         };
         if is_anonymous_volume(text(&volume["name"])) {
@@ -72,7 +75,7 @@ pub(super) fn fit_data_volumes(document: &mut Value, service: &str, log_dirs: &[
         let mounts = &mut document["services"][service]["volumes"];
         let is_free = items(mounts)
             .map(target)
-            .all(|it| !Path::new(DATA_VOLUME).starts_with(it) && !it.starts_with(DATA_VOLUME));
+            .all(|path| !Path::new(DATA_VOLUME).starts_with(path) && !path.starts_with(DATA_VOLUME));
         if uid != 0 && is_free {
             push(mounts, json!(format!("{source}:{DATA_VOLUME}")));
         }
@@ -105,7 +108,7 @@ pub(super) fn unpin(document: &mut Value, service: &str, own: &Value, needed: &[
 
 /// Mounts the directories that the entrypoint writes, and the user of a `definition` cannot.
 pub(super) fn add_scratch(part: &mut Value, definition: &Definition) {
-    for path in definition.scratch.iter().filter(|it| **it != DATA_VOLUME) {
+    for path in definition.scratch.iter().filter(|path| **path != DATA_VOLUME) {
         if !items(&part["volumes"]).map(target).contains(*path) {
             // runc 1.1.5 replaces the mode with that of the image's directory.
             let uid = definition.user.uid;
@@ -128,10 +131,14 @@ pub(super) fn add_password(document: &mut Value, service: &str) {
 pub(super) fn remove_ordinary(service: &mut Value) {
     let mounts = service["volumes"].clone();
     retain(service, "volumes", |mount| {
-        target(mount) != DATA_VOLUME || items(&mounts).filter(|it| source(it) == source(mount)).count() == 1
+        target(mount) != DATA_VOLUME
+            || items(&mounts)
+                .filter(|other| source(other) == source(mount))
+                .count()
+                == 1
     });
-    retain(service, "tmpfs", |it| {
-        !(text(it).contains("/kafka") && text(it).ends_with(SCRATCH_MODE))
+    retain(service, "tmpfs", |mount| {
+        !(text(mount).contains("/kafka") && text(mount).ends_with(SCRATCH_MODE))
     });
 }
 

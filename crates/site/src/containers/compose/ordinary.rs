@@ -128,7 +128,7 @@ pub(super) fn edit(
 
     let place = format!("service {service}");
     let copied = new.private.keys().cloned();
-    let copied = copied.chain(definition.files.keys().map(|it| it.display().to_string()));
+    let copied = copied.chain(definition.files.keys().map(|path| path.display().to_string()));
     let (mut findings, mut removed) = (Vec::from_iter(copies(&place, copied)), String::new());
     if is_broker {
         let losses = own.variables.losses(&definition.variables, &new);
@@ -273,7 +273,7 @@ fn restore(part: &mut Value, own: &Value, definition: &Definition, needs_hostnam
 
 /// Returns true if clients or other nodes know a broker by this host name.
 fn is_advertised(cluster: &Cluster<'_>, definition: &Definition, hostname: &str) -> bool {
-    let addresses = [ADVERTISED, LISTENERS].map(|it| definition.variables.get(it));
+    let addresses = [ADVERTISED, LISTENERS].map(|name| definition.variables.get(name));
     !hostname.is_empty()
         && (cluster.plan.manifest.nodes.iter().any(|it| *it.host == *hostname)
             || addresses.iter().flatten().any(|it| it.contains(hostname))

@@ -44,7 +44,7 @@ pub(super) fn ensemble<'a>(cluster: &Cluster<'_>, files: &ComposeFiles<'a>) -> a
             text.extend(
                 documents
                     .iter()
-                    .map(|it| it["services"][broker]["depends_on"].to_string()),
+                    .map(|document| document["services"][broker]["depends_on"].to_string()),
             );
         }
     }

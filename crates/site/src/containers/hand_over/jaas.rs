@@ -72,11 +72,11 @@ fn has_only_quoted_options(text: &str) -> bool {
     let outside = text.split('"').step_by(2);
     let mut values = outside
         .clone()
-        .flat_map(|it| it.split('=').skip(1))
-        .map(|it| it.trim_start().split([' ', ';', '\n']).next());
+        .flat_map(|part| part.split('=').skip(1))
+        .map(|value| value.trim_start().split([' ', ';', '\n']).next());
     !text.contains("\\\"")
-        && !outside.clone().any(|it| it.contains('/'))
-        && values.all(|it| matches!(it, Some("" | "true" | "false")))
+        && !outside.clone().any(|part| part.contains('/'))
+        && values.all(|value| matches!(value, Some("" | "true" | "false")))
 }
 
 impl Definition {

@@ -99,9 +99,13 @@ fn rewrite_block(
     let keys = order(&present, &former)
         .into_iter()
         .chain(entries(wanted).map(|(key, _)| key.as_str()));
-    let is_spaced = present.last().is_some_and(|it| it.comments.starts_with('\n'));
+    let is_spaced = present
+        .last()
+        .is_some_and(|entry| entry.comments.starts_with('\n'));
     let separator = if is_spaced { "\n" } else { "" };
-    let starts_with_empty_line = present.first().is_some_and(|it| it.comments.starts_with('\n'));
+    let starts_with_empty_line = present
+        .first()
+        .is_some_and(|entry| entry.comments.starts_with('\n'));
     let mut result = String::new();
     for key in keys.unique() {
         let now = present.iter().find(|it| it.key == key).zip(block.value.get(key));
