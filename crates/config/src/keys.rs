@@ -47,7 +47,10 @@ keys! {
     SECURITY_PROTOCOL = "security.protocol";
     SSL_CLIENT_AUTH = "ssl.client.auth";
     SSL_ENDPOINT_IDENTIFICATION_ALGORITHM = "ssl.endpoint.identification.algorithm";
+    SSL_KEYSTORE_CERTIFICATE_CHAIN = "ssl.keystore.certificate.chain";
+    SSL_KEYSTORE_KEY = "ssl.keystore.key";
     SSL_KEYSTORE_LOCATION = "ssl.keystore.location";
+    SSL_TRUSTSTORE_CERTIFICATES = "ssl.truststore.certificates";
     SSL_TRUSTSTORE_LOCATION = "ssl.truststore.location";
     SUPER_USERS = "super.users";
     TRANSACTIONAL_ID_EXPIRATION_MS = "transactional.id.expiration.ms";

@@ -1,6 +1,9 @@
 //! The `ssl.*` keys of a client. Listeners use the same keys for their stores.
 
-use crate::keys::{SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION};
+use crate::keys::{
+    SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, SSL_KEYSTORE_CERTIFICATE_CHAIN, SSL_KEYSTORE_KEY,
+    SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_CERTIFICATES, SSL_TRUSTSTORE_LOCATION,
+};
 use crate::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
 use crate::{ConfigError, Properties};
 
@@ -9,12 +12,17 @@ const KEY_STORE: StoreKeys = StoreKeys {
     kind: "ssl.keystore.type",
     password: "ssl.keystore.password",
     key_password: Some("ssl.key.password"),
+    inline: &[
+        (SSL_KEYSTORE_KEY, "PRIVATE KEY"),
+        (SSL_KEYSTORE_CERTIFICATE_CHAIN, "CERTIFICATE"),
+    ],
 };
 const TRUST_STORE: StoreKeys = StoreKeys {
     location: SSL_TRUSTSTORE_LOCATION,
     kind: "ssl.truststore.type",
     password: "ssl.truststore.password",
     key_password: None,
+    inline: &[(SSL_TRUSTSTORE_CERTIFICATES, "CERTIFICATE")],
 };
 
 /// A client's `ssl.*` settings.

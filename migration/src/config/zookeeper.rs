@@ -209,6 +209,7 @@ impl ZkSettings<'_> {
             kind,
             password,
             key_password: None,
+            inline: &[],
         };
         key_material(self.properties, keys, DefaultStoreType::FromExtension)
     }

@@ -4,32 +4,16 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::Secret;
 
+use super::inline;
 use super::{KeyMaterial, KeyMaterialKind, StorePassword};
-use crate::{ConfigError, Properties};
+use crate::{ConfigError, FileRef, Properties};
 
 /// Unsupported ways of configuring certificates, each with the fix.
-pub const UNSUPPORTED_STORE_KEYS: [(&str, &str); 4] = [
-    (
-        "ssl.truststore.certificates",
-        "inline certificates are not supported; write them to a file, set ssl.truststore.location to it and \
-         set ssl.truststore.type=PEM",
-    ),
-    (
-        "ssl.keystore.certificate.chain",
-        "inline certificates are not supported; write the chain and the key to a file, set \
-         ssl.keystore.location to it and set ssl.keystore.type=PEM",
-    ),
-    (
-        "ssl.keystore.key",
-        "inline keys are not supported; write the key and the chain to a file, set ssl.keystore.location to \
-         it and set ssl.keystore.type=PEM",
-    ),
-    (
-        "ssl.engine.factory.class",
-        "custom Java classes are not supported; set ssl.keystore.location and ssl.truststore.location \
+pub const UNSUPPORTED_STORE_KEYS: [(&str, &str); 1] = [(
+    "ssl.engine.factory.class",
+    "custom Java classes are not supported; set ssl.keystore.location and ssl.truststore.location \
          instead",
-    ),
-];
+)];
 
 /// The configuration keys of one store.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +26,8 @@ pub struct StoreKeys {
     pub password: &'static str,
     /// Key of the private key's password; `None` if that is always the store password.
     pub key_password: Option<&'static str>,
+    /// The keys that together replace `location`, each with the end of the label of its PEM blocks (KIP-651).
+    pub inline: &'static [(&'static str, &'static str)],
 }
 
 /// The rule for the store type if it is not configured.
@@ -53,26 +39,31 @@ pub enum DefaultStoreType {
     Jks,
 }
 
-/// Returns the configured store, or `None` if its location is not set.
+/// Returns the configured store, or `None` if neither its location nor its content is set.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if the store type is unknown. The file is not read.
+/// [`ConfigError`] if the store type is unknown, or Kafka would reject the inline content. The file is not read.
 pub fn key_material(
     properties: &Properties,
     keys: StoreKeys,
     default_type: DefaultStoreType,
 ) -> Result<Option<KeyMaterial>, ConfigError> {
-    let Some(path) = properties.string(keys.location)?.map(PathBuf::from) else {
+    let (origin, kind, file) = if let Some((key, text)) = inline::text(properties, keys)? {
+        (key, KeyMaterialKind::Pem, FileRef::inline(text))
+    } else if let Some(path) = properties.string(keys.location)?.map(PathBuf::from) {
+        let kind = kind(properties, keys, default_type, &path)?;
+        (keys.location, kind, properties.view_of(keys.location).store(path))
+    } else {
         return Ok(None);
     };
     let password = read_password(properties, keys.password)?;
     let mut key_password = read_password(properties, keys.key_password.unwrap_or(keys.password))?;
     key_password.value = key_password.value.or_else(|| password.value.clone());
     Ok(Some(KeyMaterial {
-        origin: Some(properties.origin(keys.location)),
-        kind: kind(properties, keys, default_type, &path)?,
-        file: properties.view_of(keys.location).store(path),
+        origin: Some(properties.origin(origin)),
+        kind,
+        file,
         password,
         key_password,
     }))

@@ -2,6 +2,7 @@
 
 mod certificate;
 pub mod common_name;
+mod inline;
 mod jks;
 mod keys;
 mod load;

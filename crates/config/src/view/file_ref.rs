@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
 use kraft_bridge_files::PathError;
+use kraft_bridge_protocol::Secret;
 
 /// A file that a configuration names, in the [`View`](super::View) of that configuration. `Display` writes the name.
 ///
@@ -20,6 +21,8 @@ pub struct FileRef {
     /// The paths on this host at which it may be, in order of precedence.
     locations: Vec<PathBuf>,
     is_local: bool,
+    /// The content, if the configuration has it in place of a name.
+    inline: Option<Secret<String>>,
 }
 
 impl FileRef {
@@ -28,6 +31,15 @@ impl FileRef {
             name,
             locations,
             is_local,
+            inline: None,
+        }
+    }
+
+    /// Returns a file that has no location, because the configuration has its content.
+    pub(crate) fn inline(content: String) -> FileRef {
+        FileRef {
+            inline: Some(Secret(content)),
+            ..FileRef::new(Vec::new(), "[inline]".into(), true)
         }
     }
 
@@ -69,6 +81,9 @@ impl FileRef {
     ///
     /// Fails with the name of the file if it cannot be read.
     pub fn read(&self) -> Result<Vec<u8>, PathError> {
+        if let Some(Secret(content)) = &self.inline {
+            return Ok(content.clone().into_bytes());
+        }
         let mut content = Vec::new();
         let read = self.open()?.read_to_end(&mut content);
         read.map(|_| content).map_err(PathError::at(&self.name))

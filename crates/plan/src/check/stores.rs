@@ -7,7 +7,8 @@ use std::rc::Rc;
 use std::slice;
 
 use kraft_bridge_config::keys::{
-    CONFIG_PROVIDERS, LISTENERS, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION, ZOOKEEPER_CONNECT,
+    CONFIG_PROVIDERS, LISTENERS, SSL_KEYSTORE_CERTIFICATE_CHAIN, SSL_KEYSTORE_KEY, SSL_KEYSTORE_LOCATION,
+    SSL_TRUSTSTORE_CERTIFICATES, SSL_TRUSTSTORE_LOCATION, ZOOKEEPER_CONNECT,
 };
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
@@ -37,17 +38,20 @@ type StoreId = (Store, FileRef, bool, [Option<String>; 2]);
 pub(super) struct StoreCache(RefCell<BTreeMap<StoreId, Opened>>);
 
 impl Store {
-    /// Returns the keys that identify and open the store, starting with its location.
+    /// Returns the keys that identify and open the store, starting with its location and the key that replaces that.
     pub(super) fn keys(self) -> &'static [&'static str] {
         match self {
             Store::Key => &[
                 SSL_KEYSTORE_LOCATION,
+                SSL_KEYSTORE_KEY,
+                SSL_KEYSTORE_CERTIFICATE_CHAIN,
                 "ssl.keystore.type",
                 "ssl.keystore.password",
                 "ssl.key.password",
             ],
             Store::Trust => &[
                 SSL_TRUSTSTORE_LOCATION,
+                SSL_TRUSTSTORE_CERTIFICATES,
                 "ssl.truststore.type",
                 "ssl.truststore.password",
             ],
@@ -71,9 +75,20 @@ impl Stores<'_> {
         self.open(store, &material).as_ref().as_ref().ok().cloned()
     }
 
-    /// Returns the key that sets the location of a store.
+    /// Returns the key that sets the location or the content of a store.
     pub(super) fn location_key(&self, store: Store) -> String {
-        self.properties.effective_key(store.keys()[0])
+        self.properties
+            .effective_key(store.keys()[usize::from(self.is_inline(store))])
+    }
+
+    /// Returns the name of a store for messages; `None` if it is not set.
+    pub(super) fn location(&self, store: Store) -> Option<&str> {
+        let inline = self.is_inline(store).then_some("the inline store");
+        self.properties.non_empty(store.keys()[0]).or(inline)
+    }
+
+    fn is_inline(&self, store: Store) -> bool {
+        self.properties.non_empty(store.keys()[1]).is_some()
     }
 
     fn material(&self, store: Store) -> Result<Option<KeyMaterial>, ConfigError> {
@@ -97,7 +112,7 @@ impl Stores<'_> {
 
     /// Returns whether a file on this host is the one that the node will open.
     fn is_here(&self, store: Store) -> bool {
-        self.is_local || self.is_edited(store)
+        self.is_local || self.is_inline(store) || self.is_edited(store)
     }
 
     fn open(&self, store: Store, material: &KeyMaterial) -> Opened {
@@ -132,10 +147,7 @@ impl Stores<'_> {
     }
 
     fn finding(&self, store: Store) -> Option<Finding> {
-        let (path, location) = (
-            self.properties.path(),
-            self.properties.non_empty(store.keys()[0])?,
-        );
+        let (path, location) = (self.properties.path(), self.location(store)?);
         let at =
             |code: Code, problem: String| code.at_key(path.display(), &self.location_key(store), problem);
         let has_factory = self.properties.non_empty("ssl.engine.factory.class").is_some();
@@ -322,6 +334,20 @@ mod tests {
                 [(Severity::Blocker, Code::TlsStoreUnreadable)]
             );
         }
+    }
+
+    #[test]
+    fn inline_store_is_opened() {
+        let keys = "ssl.truststore.type=PEM\nssl.truststore.certificates=hush";
+
+        let found = on_host(&testing::new(keys));
+
+        assert!(
+            found
+                .iter()
+                .any(|finding| finding.code == Code::TlsStoreUnreadable)
+        );
+        assert!(!format!("{found:?}").contains("hush"), "{found:?}");
     }
 
     #[test]

@@ -1,7 +1,6 @@
 //! The checks of a plan that only containers need.
 
 use itertools::Itertools;
-use kraft_bridge_config::keys::SSL_KEYSTORE_LOCATION;
 use kraft_bridge_config::keystore::{load_key_store, pem_certificates};
 use kraft_bridge_config::legacy::advertised_endpoints;
 use kraft_bridge_config::tls::covers_host;
@@ -141,10 +140,12 @@ fn image_blocker(image: &str, error: &anyhow::Error) -> Finding {
 
 /// Reports that the copy of `broker`'s key store does not name `host`. A node task reports one that does not open.
 fn missing_name(listener: &Properties, broker: NodeId, host: &str) -> Option<Finding> {
-    let location = listener.get(SSL_KEYSTORE_LOCATION)?;
     let store = ClientTls::decode(listener).ok()?.identity?;
     let is_named = covers_host(pem_certificates(&load_key_store(&store).ok()?.0).first()?, host);
-    let problem = format!("the certificate in {location} of broker {broker} does not name {host}");
+    let problem = format!(
+        "the certificate in {} of broker {broker} does not name {host}",
+        store.file
+    );
     (!is_named).then(|| Code::ControllerNotInCertificate.at(host, problem))
 }
 
@@ -161,6 +162,7 @@ mod tests {
     use std::fs;
 
     use kraft_bridge_config::View;
+    use kraft_bridge_config::keys::SSL_KEYSTORE_LOCATION;
 
     use super::*;
 

@@ -20,7 +20,7 @@ pub(super) fn certificate_problem(
         return Some(Code::CertificateRejected.at_key(path.display(), &key, problem));
     }
     let (other, trust_key) = (verifier.properties.path(), verifier.location_key(Store::Trust));
-    let trusted = match verifier.properties.non_empty(Store::Trust.keys()[0]) {
+    let trusted = match verifier.location(Store::Trust) {
         // A node need not trust its own certificate.
         _ if other == path => return None,
         Some(_) => verifier.certificates(Store::Trust)?,
