@@ -87,8 +87,7 @@ pub(super) fn marks(
     }
 
     // Run by hand, it would stop every Kafka process of the host, and start the old release.
-    let init_script = Path::new("/etc/init.d").join(name);
-    if Script::read(&init_script).is_some_and(|script| script.is_shell()) {
+    if let Some(init_script) = unit::init_script(unit) {
         let advice = if shown.get("SourcePath").is_empty() {
             "systemd runs Kafka"
         } else {

@@ -66,7 +66,7 @@ impl Script {
         absolute_paths(without_prefixes(command)).filter_map(Script::read)
     }
 
-    pub(super) fn is_shell(&self) -> bool {
+    fn is_shell(&self) -> bool {
         let first = self.text.lines().next().unwrap_or_default();
         first.starts_with("#!") && first.split_whitespace().any(|word| word.ends_with("sh"))
     }
@@ -140,7 +140,21 @@ pub(super) fn describe(name: &str, shown: &Properties, broker: &Broker, umask: O
     let links = links.flatten().filter(|link| names_zookeeper(link));
     unit.doubts
         .extend(links.map(|link| format!("its link to {link} will remain")));
+    // Root does not write through a link, so such a script gets no mark.
+    if let Some(script) = init_script(name).filter(|path| path.is_symlink()) {
+        let script = script.display();
+        unit.doubts.push(format!(
+            "{script} is a link, and would still start the old release; replace it with a copy: \
+             `cp --remove-destination \"$(realpath {script})\" {script}`"
+        ));
+    }
     unit
+}
+
+/// Returns the path of the shell script in `/etc/init.d` that has the name of a unit, if there is one.
+pub(super) fn init_script(unit: &str) -> Option<PathBuf> {
+    let script = Script::read(&Path::new("/etc/init.d").join(unit.trim_end_matches(".service")))?;
+    script.is_shell().then_some(script.path)
 }
 
 /// Returns the script of the operator that started Kafka; `None` if the unit did that directly.

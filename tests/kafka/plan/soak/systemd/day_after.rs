@@ -130,6 +130,10 @@ fn assert_login_session_is_named(cluster: &Cluster, plan: &str) {
 fn plan_with_scripts(cluster: &Cluster, plan: &str) {
     cluster.run(ROLE, ADD_SCRIPTS);
     cluster.run(TUTORIAL, "ln -sT /home/kafka/kafka/config /etc/kafka");
+    cluster.run(
+        INIT_SCRIPT,
+        "mv /etc/init.d/kafka /opt/kafka/init && ln -s /opt/kafka/init /etc/init.d/kafka",
+    );
     let (status, output) = cluster.try_kraft_bridge(plan);
     assert_eq!(status, Some(1));
     for expected in [
@@ -144,15 +148,22 @@ fn plan_with_scripts(cluster: &Cluster, plan: &str) {
         assert_contains(&output, expected);
     }
 
-    let (_, advice) = output.split_once("replace that link with a copy: `").unwrap();
-    cluster.run(TUTORIAL, advice.split('`').next().unwrap());
+    for (host, fix) in [
+        (TUTORIAL, "replace that link with a copy: `"),
+        (INIT_SCRIPT, "replace it with a copy: `"),
+    ] {
+        let (_, advice) = output.split_once(fix).unwrap();
+        cluster.run(host, advice.split('`').next().unwrap());
+    }
     cluster.run(
         ROLE,
         "sed -i '/local.bin/d; /^ReadOnlyPaths/d' /etc/systemd/system/kafka.service && systemctl daemon-reload",
     );
     let output = cluster.kraft_bridge("plan --refresh plan --accept unit-needs-review");
     assert_contains(&output, "kafka.service will still run ExecStartPre=/bin/true");
-    assert!(!output.contains("/usr/local/bin/await") && !output.contains("old-release-needed"));
+    for resolved in ["/usr/local/bin/await", "old-release-needed", "is a link"] {
+        assert!(!output.contains(resolved), "{output}");
+    }
 }
 
 fn assert_rollback_keeps_edited_copy(cluster: &Cluster) {
