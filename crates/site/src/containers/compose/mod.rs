@@ -16,6 +16,7 @@ mod hand_over;
 mod idle;
 mod lifecycle;
 mod mounts;
+mod nested;
 mod ordinary;
 mod password;
 mod restore;

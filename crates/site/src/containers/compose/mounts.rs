@@ -8,13 +8,17 @@ use serde_json::{Value, json};
 
 use super::definition::{self, escape, holds_data, retain, source, target};
 use super::engine::is_anonymous_volume;
-use super::password;
+use super::{nested, password};
 use crate::containers::hand_over::{DATA_VOLUME, Definition};
 use crate::containers::json::{items, push, remove, text};
 use crate::containers::transfer::Files;
 
 /// The last option of a scratch directory's tmpfs.
 const SCRATCH_MODE: &str = "mode=1777";
+/// The keys of a service that mount single files, with the directory for a relative target.
+const FILE_MOUNTS: [(&str, &str); 2] = [("configs", "/"), ("secrets", "/run/secrets")];
+/// The size of the largest file that fits into a variable on Linux.
+const SECRET_BYTES_MAX: u64 = 120 << 10;
 
 /// Mounts the origin of each of the `files` that the old entrypoint has copied from a directory of the host, and
 /// removes it from them. `resolved` is the owner's service, as Compose prints it.
@@ -49,6 +53,33 @@ fn find_copy(mounted: &Path, path: &Path, content: &[u8]) -> Option<String> {
         has_size && fs::read(file).is_ok_and(|found| found == content)
     };
     [""].into_iter().chain(ends).find(has_content).map(str::to_owned)
+}
+
+/// Returns the text that a `service` gets at `path` from a file on the host; `None` if there is none, or it is unreadable.
+/// `project` is the output of `docker compose config`. Mounts that hold one of the `log_dirs` do not count.
+pub(super) fn read(project: &Value, service: &str, log_dirs: &[PathBuf], path: &Path) -> Option<String> {
+    let service = &project["services"][service];
+    let volumes = items(&service["volumes"]).map(|mount| {
+        let is_used = mount["type"] == "bind" && !holds_data(target(mount).as_ref(), log_dirs);
+        (PathBuf::from(target(mount)), is_used.then(|| source(mount)))
+    });
+    let files = FILE_MOUNTS.iter().flat_map(|(key, directory)| {
+        items(&service[key]).map(move |mount| {
+            let name = mount["target"].as_str().unwrap_or(source(mount));
+            (
+                Path::new(directory).join(name),
+                project[key][source(mount)]["file"].as_str(),
+            )
+        })
+    });
+    let (point, origin) = volumes
+        .chain(files)
+        .filter(|(point, _)| path.starts_with(point))
+        .max()?;
+    let origin = PathBuf::from(origin?.replace("$$", "$"));
+    let file = PathBuf::from_iter(origin.iter().chain(path.strip_prefix(point).ok()?));
+    let is_small = fs::metadata(&file).is_ok_and(|found| found.is_file() && found.len() <= SECRET_BYTES_MAX);
+    is_small.then(|| fs::read_to_string(file).ok())?
 }
 
 /// Returns the mount of a file. The short syntax would create a missing source as an empty directory.
@@ -129,6 +160,7 @@ pub(super) fn add_password(document: &mut Value, service: &str) {
 
 /// Removes the mounts of an ordinary service that a direct start does not replace.
 pub(super) fn remove_ordinary(service: &mut Value) {
+    nested::move_back(service);
     let mounts = service["volumes"].clone();
     retain(service, "volumes", |mount| {
         target(mount) != DATA_VOLUME
@@ -175,6 +207,28 @@ mod tests {
             files.into_keys().collect_vec(),
             [Path::new("/opt/certs/trust.jks")]
         );
+    }
+
+    #[test]
+    fn path_is_read_through_its_innermost_mount() {
+        let host = tempfile::tempdir().unwrap();
+        fs::write(host.path().join("a"), "text").unwrap();
+        let bind = |target| json!({"type": "bind", "source": host.path(), "target": target});
+        let project = json!({
+            "services": {"k": {
+                "volumes": [bind("/certs"), bind("/data"), bind("/outer"), {"source": "v", "target": "/outer/a"}],
+                "secrets": [{"source": "s"}, {"source": "s", "target": "/other"}],
+            }},
+            "secrets": {"s": {"file": host.path().join("a")}},
+        });
+        let read = |path: &str| read(&project, "k", &["/data/1".into()], path.as_ref());
+
+        for path in ["/certs/a", "/run/secrets/s", "/other"] {
+            assert_eq!(read(path).as_deref(), Some("text"), "{path}");
+        }
+        for path in ["/certs", "/certs/b", "/data/a", "/outer/a"] {
+            assert_eq!(read(path), None, "{path}");
+        }
     }
 
     #[test]

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::definition::{self, copy_keys, escape};
 use super::environment::{self, Environment, OwnVariables};
 use super::files::ComposeFiles;
-use super::{mounts, service_name};
+use super::{credentials, mounts, nested, service_name};
 use crate::containers::hand_over::{ADVERTISED, Definition, Entrypoint, IMAGE_UID, LISTENERS, copies};
 use crate::containers::images::repository;
 use crate::containers::inspect::is_generated_hostname;
@@ -18,7 +18,7 @@ use crate::containers::json::{push, remove, strings, text};
 use crate::containers::transfer::Files;
 use crate::containers::variables::Variables;
 use crate::containers::workload::command_line;
-use crate::containers::{Cluster, references};
+use crate::containers::{Broker, Cluster, references};
 
 /// The directory, beside the Compose file, with the passwords and files that the owner's own files do not provide.
 pub(super) const SECRETS_DIRECTORY: &str = "kafka-private";
@@ -48,8 +48,9 @@ struct Own {
 }
 
 impl Own {
-    /// Reads the definition of `broker`, from which `service` is derived.
-    fn read(files: &ComposeFiles<'_>, broker: &str, service: &str) -> anyhow::Result<Own> {
+    /// Reads the definition of the broker `template`, from which `service` is derived.
+    fn read(files: &ComposeFiles<'_>, template: &Broker, service: &str) -> anyhow::Result<Own> {
+        let (broker, is_broker) = (template.name.as_str(), service == template.name);
         let originals = files.before_migration(broker)?;
         let pairs = files.documents.iter().zip(&originals);
         let parts = pairs
@@ -57,17 +58,26 @@ impl Own {
             .map(|(_, original)| original["services"][broker].clone())
             .collect_vec();
         let texts = originals.iter().map(Value::to_string).collect_vec();
-        let resolved = files.project.resolve_texts(&texts)?["services"][broker].take();
+        let project = files.project.resolve_texts(&texts)?;
+        let resolved = project["services"][broker].clone();
+        let variables = environment::resolved(&resolved);
+        // A dedicated controller has all mounts of the broker, except those with its data.
+        let excluded = if is_broker { &[][..] } else { &template.log_dirs };
+        let mounted = credentials::possible_files(&variables).filter_map(|path| {
+            let text = mounts::read(&project, broker, excluded, path.as_ref())?;
+            Some((path, text))
+        });
         Ok(Own {
             variables: OwnVariables {
                 written: Vec::from_iter(parts.iter().map(|part| environment::decode(&part["environment"]))),
-                resolved: environment::resolved(&resolved),
+                mounted: mounted.collect(),
+                resolved: variables,
                 commands: Vec::from_iter(
                     parts
                         .iter()
                         .map(|part| format!("{}{}", part["command"], part["entrypoint"])),
                 ),
-                is_broker: service == broker,
+                is_broker,
             },
             parts,
             resolved,
@@ -93,7 +103,7 @@ pub(super) fn edit(
     entrypoint: Entrypoint,
 ) -> anyhow::Result<Ordinary> {
     let (broker, service) = (cluster.template(node), &service_name(cluster, node)?);
-    let own = Own::read(files, &broker.name, service)?;
+    let mut own = Own::read(files, broker, service)?;
     let is_broker = own.variables.is_broker;
     let mut definition = Definition::new(
         &cluster.plan.manifest,
@@ -117,6 +127,7 @@ pub(super) fn edit(
         part["image"] = json!(image(text(&own["image"]), &broker.image, &definition.image));
     }
     edit_volumes(cluster, files, service, &own, &mut definition)?;
+    let still_nested = move_nested_mounts(cluster, files, service, &mut own, &definition);
     definition.embed_jaas();
 
     let mut new = own.variables.edit(&definition.variables);
@@ -132,7 +143,11 @@ pub(super) fn edit(
     let (mut findings, mut removed) = (Vec::from_iter(copies(&place, copied)), String::new());
     if is_broker {
         let losses = own.variables.losses(&definition.variables, &new);
-        let features = losses.features.into_iter().chain(own.lost_keys());
+        let features = losses
+            .features
+            .into_iter()
+            .chain(own.lost_keys())
+            .chain(still_nested);
         findings.extend(features.map(|problem| Code::ComposeFeatureLost.at(&place, problem)));
         removed.extend(losses.variables.iter().map(|line| format!("{place}: {line}\n")));
     }
@@ -174,6 +189,41 @@ fn edit_volumes(
         mounts::add_scratch(part, definition);
     }
     Ok(())
+}
+
+/// Moves the mounts out of a broker's data volume that would prevent the start of a clone. Describes those that must
+/// stay, because a variable refers to them.
+fn move_nested_mounts(
+    cluster: &Cluster<'_>,
+    files: &mut ComposeFiles<'_>,
+    service: &str,
+    own: &mut Own,
+    definition: &Definition,
+) -> Vec<String> {
+    if !own.variables.is_broker || definition.user.uid == 0 {
+        return Vec::new();
+    }
+    let inputs = own.variables.resolved.iter();
+    let inputs = inputs.filter_map(|(name, path)| credentials::stands_for_file(name).then_some(path));
+    let needed = references::paths(definition.variables.values().chain(inputs));
+    let (kept, points): (Vec<_>, Vec<_>) = nested::find(&own.resolved, &cluster.log_dirs(definition.node))
+        .into_iter()
+        .partition(|point| needed.iter().any(|path| path.starts_with(point)));
+    files
+        .parts_mut(service)
+        .for_each(|part| nested::move_out(part, &points));
+    let mounted = std::mem::take(&mut own.variables.mounted).into_iter();
+    own.variables.mounted = mounted
+        .map(|(path, text)| (nested::moved(&points, path.as_ref()).display().to_string(), text))
+        .collect();
+    let problem = |point: &PathBuf| {
+        format!(
+            "with the mount at {}, the broker cannot create its log directory in a new volume; mount it outside the \
+             data volume, and change the variables that refer to it",
+            point.display()
+        )
+    };
+    kept.iter().map(problem).collect()
 }
 
 /// Writes the `new` environment into a service. Its script, if it needs one, ends with the image's own command.

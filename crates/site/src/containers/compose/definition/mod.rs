@@ -282,6 +282,18 @@ pub(super) fn target(entry: &Value) -> &str {
         .unwrap_or(text(entry))
 }
 
+/// Changes the mount point in an entry of a service's `volumes` that has a source.
+pub(super) fn set_target(entry: &mut Value, path: &Path) {
+    let path = escape(&path.to_string_lossy());
+    if entry.is_object() {
+        entry["target"] = json!(path);
+    } else {
+        let replace = |(index, field)| if index == 1 { path.as_str() } else { field };
+        let text = fields(entry).enumerate().map(replace).join(":");
+        *entry = json!(text);
+    }
+}
+
 /// Splits the short syntax of a mount. The colon in `${NAME:-default}` separates nothing.
 fn fields(entry: &Value) -> impl Iterator<Item = &str> {
     environment::elements(text(entry), &[':']).into_iter()

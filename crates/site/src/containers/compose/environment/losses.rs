@@ -71,7 +71,12 @@ impl OwnVariables {
         let has_scram = wanted
             .iter()
             .any(|(name, value)| name.ends_with("ENABLED_MECHANISMS") && value.contains("SCRAM"));
-        if has_scram && self.resolved.contains_key(CLIENT_PASSWORDS) {
+        if has_scram
+            && self
+                .resolved
+                .keys()
+                .any(|name| name.starts_with(CLIENT_PASSWORDS))
+        {
             lost.push(format!(
                 "unlike {CLIENT_PASSWORDS}, no variable of the new image sets SCRAM credentials. An old password stays \
                  valid for SCRAM until you change it with `kafka-configs.sh`"

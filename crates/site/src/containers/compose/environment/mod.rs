@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 pub(super) use self::expressions::elements;
 use self::expressions::with_expressions;
-use super::credentials::{self, Origin, Part};
+use super::credentials::{self, Origin, Part, Sources, Texts};
 use super::definition::escape;
 use super::password;
 use crate::containers::hand_over::{is_secret, is_successor, jaas};
@@ -31,6 +31,8 @@ pub(super) struct OwnVariables {
     pub(super) written: Vec<Entries>,
     /// The values after interpolation, including those from `env_file`.
     pub(super) resolved: Variables,
+    /// The files with secrets that the old entrypoint may have read, and that the service mounts.
+    pub(super) mounted: Texts,
     /// The text of `command` and `entrypoint` in each Compose file.
     pub(super) commands: Vec<String>,
     /// False for a dedicated controller, which only borrows the expressions, and has no `env_file`.
@@ -61,6 +63,10 @@ impl OwnVariables {
             ..Environment::default()
         };
         let (mut exports, mut inputs) = (String::new(), BTreeSet::new());
+        let sources = Sources {
+            variables: &self.resolved,
+            files: &self.mounted,
+        };
         for (name, value) in wanted {
             if self.in_env_file(name) == Some(value) || result.sets(name) {
                 continue;
@@ -69,7 +75,7 @@ impl OwnVariables {
                 result.add(0, name, self.express(name, value));
                 continue;
             }
-            let parts = credentials::trace(&self.resolved, name, value).unwrap_or_default();
+            let parts = credentials::trace(sources, name, value).unwrap_or_default();
             let origins = origins(&parts).map(|origin| origin.name.clone()).collect_vec();
             let literal = || Some((self.command_with_secrets(name, value)?, escape(value)));
             if let Some((file, text)) = self.in_one_file(&parts).or_else(literal) {
@@ -198,7 +204,7 @@ impl OwnVariables {
     /// Returns a file that has all origins of `parts`, and their text in it; `None` if only a script can join them.
     fn in_one_file(&self, parts: &[Part]) -> Option<(usize, String)> {
         let written = |Origin { name, element }: &Origin| {
-            let (file, text) = self.text(name)?;
+            let (file, text) = self.text(name).filter(|_| !credentials::stands_for_file(name))?;
             let Some(index) = element else {
                 return Some((file, text));
             };
@@ -209,7 +215,7 @@ impl OwnVariables {
         let text = |part: &Part| match part {
             Part::Text(text) => Some(escape(text)),
             Part::Variable(origin) => Some(written(origin)?.1),
-            Part::File(_) | Part::ControllerPassword(_) => None,
+            Part::File(_) | Part::Lines(_) | Part::ControllerPassword(_) => None,
         };
         let files = origins(parts).filter_map(written).map(|(file, _)| file);
         let file = files.dedup().at_most_one().ok().filter(|_| !parts.is_empty())?;

@@ -5,6 +5,7 @@ fn broker(files: &[Value], resolved: &str) -> OwnVariables {
     OwnVariables {
         written: files.iter().map(decode).collect(),
         resolved: variables(resolved),
+        mounted: Texts::new(),
         commands: Vec::new(),
         is_broker: true,
     }
