@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use kraft_bridge_config::keys::SASL_JAAS_CONFIG;
+use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SSL_KEYSTORE_KEY};
 use kraft_bridge_config::legacy::jaas_file_credentials;
 use kraft_bridge_config::legacy_control_listener;
 use kraft_bridge_diagnostics::{Code, Finding};
@@ -81,12 +81,15 @@ fn custom_principal_builder(broker: &Broker) -> Option<Finding> {
     Some(Code::PrincipalBuilderNotCopied.at_file(broker.file.path(), format!("{key} is {class}")))
 }
 
-/// Reports the keys that refer to files on the host of `broker`, if the controller runs on another host.
+/// Reports the keys that refer to files on the host of `broker` or have its private key, if the controller runs on another host.
 fn required_files(node: &Node, broker: &Broker, configs: &Configs) -> Option<Finding> {
     let stages = configs.range((node.id, Stage::Original)..=(node.id, Stage::Final));
     let values = stages.flat_map(|(_, document)| document.values().with_prefix(""));
     let refers_to_host = |(key, value): &(&str, &str)| {
-        key.ends_with("store.location") || value.contains("${") || value.contains("keyTab")
+        key.ends_with("store.location")
+            || key.ends_with(SSL_KEYSTORE_KEY)
+            || value.contains("${")
+            || value.contains("keyTab")
     };
     let keys = values
         .filter(refers_to_host)

@@ -13,8 +13,9 @@ use crate::generate::original::{STAGE_KEYS, is_quorum_key};
 use crate::replaced::changed_keys;
 use crate::{Node, Stage};
 
-/// Each password of a store, with the key that locates the store.
-const STORES: [(&str, &str); 3] = [
+/// Each password of a store, with a key that locates the store or has its content.
+const STORES: [(&str, &str); 4] = [
+    ("key.password", "keystore.key"),
     ("key.password", "keystore.location"),
     ("keystore.password", "keystore.location"),
     ("truststore.password", "truststore.location"),
@@ -78,10 +79,10 @@ pub(super) fn merge(file: &mut Document, before: &Document, after: &Document) ->
         if key == KRAFT_BRIDGE_METRICS_ADDRESS || agree(file, after, key) {
             continue;
         }
-        let location = STORES
+        let stores = STORES
             .iter()
-            .find_map(|(password, location)| Some(format!("{}{location}", key.strip_suffix(password)?)));
-        let mut related = [key].into_iter().chain(location.as_deref());
+            .filter_map(|(password, location)| Some(format!("{}{location}", key.strip_suffix(password)?)));
+        let mut related = [key.to_owned()].into_iter().chain(stores);
         let edited = related.find(|key| !agree(file, before, key) && !agree(file, after, key));
         match edited.filter(|_| !STAGE_KEYS.contains(&key)) {
             Some(edited) => {

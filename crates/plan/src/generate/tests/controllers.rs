@@ -261,6 +261,18 @@ fn controller_gets_the_stores_of_the_broker_on_its_host() {
 }
 
 #[test]
+fn inline_key_on_another_host_is_reported() {
+    let broker = SECURED.replace("ssl.keystore.location=", "ssl.keystore.key=");
+
+    let generated = Setup::new(&[&broker]).controllers(&[(8, "c1:9093")]).generate();
+
+    assert_eq!(
+        generated.problems(Code::ControllerFilesRequired),
+        ["controller 8 has the values of broker 1 for ssl.keystore.key, ssl.truststore.location"]
+    );
+}
+
+#[test]
 fn controller_with_a_plugin_gets_the_keys_that_kafka_does_not_define() {
     for (key, expected) in [
         ("authorizer.class.name", "plugin.url=u"),
