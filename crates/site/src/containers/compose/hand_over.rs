@@ -15,7 +15,7 @@ use super::engine::Mount;
 use super::files::ComposeFiles;
 use super::idle::{Attachment, create};
 use super::ordinary::{self, Ordinary, SECRETS_DIRECTORY};
-use super::{Project, environment, password, service_name, volumes, zookeeper};
+use super::{Project, environment, nested, password, service_name, volumes, zookeeper};
 use crate::containers::Cluster;
 use crate::containers::hand_over::{DATA_VOLUME, Definition, diff};
 use crate::containers::json::{entries, items, strings, text};
@@ -146,8 +146,9 @@ fn trial_options(
     });
     let mut current = project.engine.used_mounts(&container);
     current.retain(|mount| {
-        let is_kept = items(&service["volumes"]).any(|entry| mount.destination == Path::new(target(entry)));
-        !is_private(&mount.source) && (is_kept || !mount.is_anonymous())
+        let has = |point: &Path| items(&service["volumes"]).any(|entry| point == Path::new(target(entry)));
+        let is_moved = has(&nested::outside(&mount.destination));
+        !is_private(&mount.source) && !is_moved && (has(&mount.destination) || !mount.is_anonymous())
     });
     let mounts = binds.chain(current).unique_by(|mount| mount.destination.clone());
     let mounts = mounts

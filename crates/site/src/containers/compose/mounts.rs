@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::definition::{self, escape, holds_data, retain, source, target};
 use super::engine::is_anonymous_volume;
-use super::{nested, password};
+use super::password;
 use crate::containers::hand_over::{DATA_VOLUME, Definition};
 use crate::containers::json::{items, push, remove, text};
 use crate::containers::transfer::Files;
@@ -160,7 +160,6 @@ pub(super) fn add_password(document: &mut Value, service: &str) {
 
 /// Removes the mounts of an ordinary service that a direct start does not replace.
 pub(super) fn remove_ordinary(service: &mut Value) {
-    nested::move_back(service);
     let mounts = service["volumes"].clone();
     retain(service, "volumes", |mount| {
         target(mount) != DATA_VOLUME

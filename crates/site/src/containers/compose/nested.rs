@@ -14,55 +14,87 @@ use crate::containers::json::items;
 /// The directory to which the hand-over moves such mounts.
 const OUTSIDE: &str = "/mnt/host";
 
-/// Returns the mount points of the host's files that share a parent with one of the `log_dirs` inside a volume.
-/// `resolved` is a service, as Compose prints it.
-pub(super) fn find(resolved: &Value, log_dirs: &[PathBuf]) -> Vec<PathBuf> {
-    let points = |kind: &str| {
-        let mounts = items(&resolved["volumes"]).filter(|mount| mount["type"] == kind);
-        Vec::from_iter(mounts.map(|mount| PathBuf::from(target(mount))))
-    };
-    let parent = |(volume, log_dir): (PathBuf, &PathBuf)| {
-        Some(volume.join(log_dir.strip_prefix(&volume).ok()?.iter().next()?))
-    };
-    let parents = Vec::from_iter(itertools::iproduct!(points("volume"), log_dirs).filter_map(parent));
-    let mut binds = points("bind");
-    binds.retain(|point| {
-        let has_data =
-            holds_data(point, log_dirs) || log_dirs.iter().any(|log_dir| point.starts_with(log_dir));
-        !has_data && parents.iter().any(|parent| point.starts_with(parent))
-    });
-    binds
+/// The mount points of the host's files that share a parent with a log directory inside a volume.
+#[derive(Debug, Default)]
+pub(super) struct Nested {
+    /// Those that Kafka does not refer to.
+    movable: Vec<PathBuf>,
+    /// Those that Kafka may use.
+    pub(super) kept: Vec<PathBuf>,
 }
 
-/// Returns the place of a `path` once the mounts at `points` are moved.
-pub(super) fn moved(points: &[PathBuf], path: &Path) -> PathBuf {
-    if points.iter().any(|point| path.starts_with(point)) {
-        below(OUTSIDE.as_ref(), path)
-    } else {
-        path.to_owned()
+impl Nested {
+    /// Finds the mounts of a `resolved` service, as Compose prints it. `used` has the paths that Kafka refers to.
+    pub(super) fn find(resolved: &Value, log_dirs: &[PathBuf], used: &[&Path]) -> Nested {
+        let points = |kind: &str| {
+            let mounts = items(&resolved["volumes"]).filter(|mount| mount["type"] == kind);
+            Vec::from_iter(mounts.map(|mount| Path::new(target(mount))))
+        };
+        let pairs = itertools::iproduct!(points("volume"), log_dirs);
+        let parents = Vec::from_iter(pairs.filter_map(|(volume, log_dir)| child(volume, log_dir)));
+        let mut nested = Nested::default();
+        for point in points("bind") {
+            let has_data =
+                holds_data(point, log_dirs) || log_dirs.iter().any(|log_dir| point.starts_with(log_dir));
+            // A setting can name the directory of a mounted file, or a pattern in it.
+            match parents
+                .iter()
+                .find_map(|parent| child(parent, point))
+                .filter(|_| !has_data)
+            {
+                Some(directory) if used.iter().any(|path| path.starts_with(&directory)) => {
+                    nested.kept.push(point.into())
+                }
+                Some(_) => nested.movable.push(point.into()),
+                None => {}
+            }
+        }
+        nested
+    }
+
+    /// Moves the mounts that Kafka does not refer to out of the volume.
+    pub(super) fn move_out(&self, part: &mut Value) {
+        change_targets(part, |point| {
+            self.movable.contains(&point.to_owned()).then(|| outside(point))
+        });
+    }
+
+    /// Returns the place of a `path` after [`Nested::move_out`].
+    pub(super) fn moved(&self, path: String) -> String {
+        if self
+            .movable
+            .iter()
+            .any(|point| Path::new(&path).starts_with(point))
+        {
+            outside(path.as_ref()).display().to_string()
+        } else {
+            path
+        }
     }
 }
 
-/// Moves the mounts at `points` out of the volume.
-pub(super) fn move_out(part: &mut Value, points: &[PathBuf]) {
-    change_targets(part, |point| {
-        points
-            .iter()
-            .any(|moved| moved == point)
-            .then(|| moved(points, point))
-    });
+/// Returns the entry of `directory` that is or contains `path`.
+fn child(directory: &Path, path: &Path) -> Option<PathBuf> {
+    Some(directory.join(path.strip_prefix(directory).ok()?.iter().next()?))
 }
 
-/// Undoes [`move_out`].
-pub(super) fn move_back(part: &mut Value) {
-    let points = Vec::from_iter(items(&part["volumes"]).map(|entry| PathBuf::from(target(entry))));
-    change_targets(part, |point| {
+/// Returns the place to which a mount at `point` is moved.
+pub(super) fn outside(point: &Path) -> PathBuf {
+    below(OUTSIDE.as_ref(), point)
+}
+
+/// Undoes [`Nested::move_out`] in the `parts` of a service, of which another one may have the data volume.
+pub(super) fn move_back(parts: Vec<&mut Value>) {
+    let entries = parts.iter().flat_map(|part| items(&part["volumes"]));
+    let points = Vec::from_iter(entries.map(|entry| PathBuf::from(target(entry))));
+    let inside = |point: &Path| {
         let old = Path::new("/").join(point.strip_prefix(OUTSIDE).ok()?);
         points
             .iter()
-            .any(|volume| old.starts_with(volume) && old != *volume)
+            .any(|volume| child(volume, &old).is_some())
             .then_some(old)
-    });
+    };
+    parts.into_iter().for_each(|part| change_targets(part, inside));
 }
 
 fn change_targets(part: &mut Value, change: impl Fn(&Path) -> Option<PathBuf>) {
@@ -84,27 +116,43 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn only_a_mount_beside_the_log_directory_moves() {
-        let bind = |target| json!({"type": "bind", "source": "/a", "target": target});
-        let others = ["/v/other", "/v/kafka/data/topic-0", "/mnt/host/own"].map(bind);
-        let mut resolved = vec![
-            json!({"type": "volume", "target": "/v"}),
-            bind("/v/kafka/a"),
-            bind("/v/kafka/b"),
-        ];
-        resolved.extend(others.clone());
-        let written = |[first, second]: [&'static str; 2]| json!({"volumes": ["v:/v", format!("${{A:-./a}}:{first}:ro"), bind(second), others[0], others[1], others[2]]});
-        let own = written(["/v/kafka/a", "/v/kafka/b"]);
-        let mut part = own.clone();
+    fn bind(target: &str) -> Value {
+        json!({"type": "bind", "source": "/a", "target": target})
+    }
 
-        move_out(
-            &mut part,
-            &find(&json!({"volumes": resolved}), &["/v/kafka/data".into()]),
-        );
+    fn find(points: &[&str], used: &[&Path]) -> Nested {
+        let mut mounts = vec![json!({"type": "volume", "target": "/v"})];
+        mounts.extend(points.iter().map(|point| bind(point)));
+        Nested::find(&json!({"volumes": mounts}), &["/v/kafka/data".into()], used)
+    }
+
+    #[test]
+    fn only_an_unused_mount_beside_the_log_directory_moves() {
+        let points = [
+            "/v/other",
+            "/v/kafka/data/topic-0",
+            "/v/kafka/config/a",
+            "/v/kafka/libs/a.jar",
+            "/v/kafka/logs",
+        ];
+        let used = ["/v/kafka/libs/*", "/v/kafka/logs/gc.log", "/opt/v/kafka/config/a"].map(Path::new);
+
+        let nested = find(&points, &used);
+
+        assert_eq!(nested.movable, [Path::new(points[2])]);
+        assert_eq!(nested.kept, [points[3], points[4]].map(Path::new));
+    }
+
+    #[test]
+    fn mounts_return_to_a_volume_in_another_file() {
+        let written = |[first, second]: [&str; 2]| json!({"volumes": [format!("${{A:-./a}}:{first}:ro"), bind(second), bind("/mnt/host/own")]});
+        let points = ["/v/kafka/a", "/v/kafka/b"];
+        let mut part = written(points);
+
+        find(&points, &[]).move_out(&mut part);
         assert_eq!(part, written(["/mnt/host/v/kafka/a", "/mnt/host/v/kafka/b"]));
 
-        move_back(&mut part);
-        assert_eq!(part, own);
+        move_back(vec![&mut json!({"volumes": ["v:/v"]}), &mut part]);
+        assert_eq!(part, written(points));
     }
 }

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use super::definition::{self, copy_keys, escape};
 use super::environment::{self, Environment, OwnVariables};
 use super::files::ComposeFiles;
-use super::{credentials, mounts, nested, service_name};
+use super::nested::Nested;
+use super::{credentials, mounts, service_name};
 use crate::containers::hand_over::{ADVERTISED, Definition, Entrypoint, IMAGE_UID, LISTENERS, copies};
 use crate::containers::images::repository;
 use crate::containers::inspect::is_generated_hostname;
@@ -205,17 +206,19 @@ fn move_nested_mounts(
     }
     let inputs = own.variables.resolved.iter();
     let inputs = inputs.filter_map(|(name, path)| credentials::stands_for_file(name).then_some(path));
-    let needed = references::paths(definition.variables.values().chain(inputs));
-    let (kept, points): (Vec<_>, Vec<_>) = nested::find(&own.resolved, &cluster.log_dirs(definition.node))
-        .into_iter()
-        .partition(|point| needed.iter().any(|path| path.starts_with(point)));
-    files
-        .parts_mut(service)
-        .for_each(|part| nested::move_out(part, &points));
+    let texts = definition.variables.values().chain(inputs);
+    let mut used = Vec::from_iter(texts.flat_map(|text| references::absolute_paths(text)));
+    used.extend(
+        cluster
+            .template(definition.node)
+            .files
+            .keys()
+            .map(PathBuf::as_path),
+    );
+    let nested = Nested::find(&own.resolved, &cluster.log_dirs(definition.node), &used);
+    files.parts_mut(service).for_each(|part| nested.move_out(part));
     let mounted = std::mem::take(&mut own.variables.mounted).into_iter();
-    own.variables.mounted = mounted
-        .map(|(path, text)| (nested::moved(&points, path.as_ref()).display().to_string(), text))
-        .collect();
+    own.variables.mounted = mounted.map(|(path, text)| (nested.moved(path), text)).collect();
     let problem = |point: &PathBuf| {
         format!(
             "with the mount at {}, the broker cannot create its log directory in a new volume; mount it outside the \
@@ -223,7 +226,7 @@ fn move_nested_mounts(
             point.display()
         )
     };
-    kept.iter().map(problem).collect()
+    nested.kept.iter().map(problem).collect()
 }
 
 /// Writes the `new` environment into a service. Its script, if it needs one, ends with the image's own command.

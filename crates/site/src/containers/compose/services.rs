@@ -13,7 +13,7 @@ use serde_json::json;
 use super::definition::{self, DEPENDENCY_KEYS, Launch};
 use super::engine::Mount;
 use super::files::ComposeFiles;
-use super::{BUNDLE_MOUNT, broker_services, mounts, secrets, service_name, temporary, zookeeper};
+use super::{BUNDLE_MOUNT, broker_services, mounts, nested, secrets, service_name, temporary, zookeeper};
 use crate::containers::json::{items, push};
 use crate::containers::workload::CONFIG;
 use crate::containers::{Cluster, Workload};
@@ -100,6 +100,7 @@ pub(super) fn manage(
     let service = &service_name(cluster, workload.node)?;
     if files.is_handed_over(service) {
         files.parts_mut(service).for_each(mounts::remove_ordinary);
+        nested::move_back(files.parts_mut(service).collect());
     } else if !files.is_managed(service) {
         take_over(cluster, files, workload)?;
     }
