@@ -12,7 +12,7 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
 use crate::keys::{CONFIG_PROVIDERS, listener_prefix};
-use crate::{ConfigError, SaslMechanism, View, environment, providers};
+use crate::{ConfigError, FileRef, SaslMechanism, View, environment, providers};
 
 /// The start of the error message for a value for which [`Properties::is_unresolved`] is true.
 const UNRESOLVED_REFERENCE: &str = "kraft-bridge cannot resolve this config provider reference";
@@ -31,8 +31,8 @@ pub struct Properties {
     prefix: String,
     /// Prefix of the keys that override those with `prefix`, or `None`.
     mechanism_prefix: Option<String>,
-    /// The JAAS file given on the command line, if any.
-    jaas_file: Option<PathBuf>,
+    /// The JAAS file that is used in place of the one in `KAFKA_OPTS`, if any.
+    jaas_file: Option<FileRef>,
     view: View,
     /// The views of the keys that the operator has written into a file that otherwise comes from a node.
     key_views: BTreeMap<String, View>,
@@ -111,14 +111,23 @@ impl Properties {
     #[must_use]
     pub fn with_jaas_file(self, file: Option<&Path>) -> Properties {
         Properties {
-            jaas_file: file.map(Path::to_owned),
+            jaas_file: file.map(|path| View::LOCAL.file(path)),
             ..self
         }
     }
 
-    /// Returns the file set by [`Properties::with_jaas_file`].
-    pub(crate) fn jaas_file(&self) -> Option<&Path> {
-        self.jaas_file.as_deref()
+    /// Like [`Properties::with_jaas_file`], but takes the content of the file.
+    #[must_use]
+    pub fn with_jaas_text(self, text: &str) -> Properties {
+        Properties {
+            jaas_file: Some(FileRef::inline(text.to_owned())),
+            ..self
+        }
+    }
+
+    /// Returns the file set by [`Properties::with_jaas_file`] or [`Properties::with_jaas_text`].
+    pub(crate) fn jaas_file(&self) -> Option<&FileRef> {
+        self.jaas_file.as_ref()
     }
 
     /// Returns a view in which `listener.name.<name>.KEY` (name in lower case) overrides `KEY`.

@@ -180,6 +180,12 @@ impl Plan {
         self.path.join(format!("nodes/{node}/.given"))
     }
 
+    /// Returns the path of the copy of the JAAS file from which the plan has a broker's credentials. It exists only for
+    /// hosts and containers.
+    pub fn given_jaas(&self, node: NodeId) -> PathBuf {
+        self.path.join(format!("nodes/{node}/.given-jaas"))
+    }
+
     /// Returns the path of a node's [`Replaced`](crate::Replaced) values. A refresh writes it after the node's files.
     pub fn replaced(&self, node: NodeId) -> PathBuf {
         self.path.join(format!("nodes/{node}/.replaced"))

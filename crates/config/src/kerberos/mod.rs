@@ -132,8 +132,7 @@ fn login(
 /// Returns the applicable section of the JAAS file.
 pub(crate) fn static_section(properties: &Properties, listener: Option<&str>) -> Result<Section, String> {
     let view = properties.view_of(SASL_JAAS_CONFIG);
-    let given = properties.jaas_file().map(|path| View::LOCAL.file(path));
-    let file = given.or_else(|| view.jaas_file());
+    let file = properties.jaas_file().cloned().or_else(|| view.jaas_file());
     let file = file.ok_or_else(|| format!("KAFKA_OPTS names no JAAS file (-D{JAAS_FILE})"))?;
     let own = listener.map(|name| format!("{}.KafkaServer", name.to_lowercase()));
     let names = match &own {

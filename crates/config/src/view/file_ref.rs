@@ -90,8 +90,12 @@ impl FileRef {
     }
 
     /// Like [`FileRef::read`], for a file in UTF-8.
-    pub(crate) fn read_text(&self) -> Result<String, PathError> {
-        io::read_to_string(self.open()?).map_err(PathError::at(&self.name))
+    ///
+    /// # Errors
+    ///
+    /// Also fails if the content is not UTF-8.
+    pub fn read_text(&self) -> Result<String, PathError> {
+        io::read_to_string(&self.read()?[..]).map_err(PathError::at(&self.name))
     }
 }
 

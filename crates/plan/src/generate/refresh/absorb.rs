@@ -6,7 +6,7 @@ use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::CONTROLLER_QUORUM_VOTERS;
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{Draft, NodeFiles};
 use crate::check::definitions::is_listed;
@@ -32,6 +32,18 @@ struct Difference {
 }
 
 impl Draft {
+    /// Takes each broker's JAAS file from the view. A broker without a readable one keeps the earlier text.
+    pub(super) fn absorb_jaas_files(&mut self) {
+        for (id, files) in &mut self.nodes {
+            let file = self.view.of_node(*id).and_then(|view| view.jaas_file());
+            if files.stages.contains_key(&Stage::Original)
+                && let Some(Ok(text)) = file.map(|file| file.read_text())
+            {
+                files.jaas = Some(Secret(text));
+            }
+        }
+    }
+
     /// Reports each broker that would retain less than it does, or than the `old` plan has for it if it is down. A
     /// restart cannot make that comparison for a broker that is down.
     pub fn shortened_retention(

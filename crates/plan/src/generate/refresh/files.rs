@@ -1,11 +1,12 @@
 //! Converts between a draft and the files of a plan directory.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::View;
-use kraft_bridge_files::atomic_file::{FileError, list_names, parent};
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names, parent};
+use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{Draft, NodeFiles};
 use crate::document::Document;
@@ -21,7 +22,7 @@ impl Draft {
             files.stages.insert(*stage, document.clone());
             files.given = generated.given.get(id).cloned();
         }
-        Draft {
+        let mut draft = Draft {
             manifest: generated.manifest.clone(),
             broker_client: generated.broker_client.clone(),
             controller_client: generated.controller_client.clone(),
@@ -30,7 +31,9 @@ impl Draft {
             nodes,
             jaas_file: jaas_file.map(Path::to_owned),
             view: view.clone(),
-        }
+        };
+        draft.absorb_jaas_files();
+        draft
     }
 
     /// Reads the files of a plan.
@@ -94,6 +97,9 @@ impl Draft {
             if let Some(given) = &own.given {
                 add(plan.given(node.id), given.to_bytes(), false);
             }
+            if let Some(Secret(text)) = &own.jaas {
+                add(plan.given_jaas(node.id), text.clone().into_bytes(), false);
+            }
             if own.replaced != Replaced::default() {
                 add(
                     plan.replaced(node.id),
@@ -121,9 +127,12 @@ impl NodeFiles {
         let stages = plan.manifest.stages(node).into_iter().chain(reverts);
         let stages = stages.map(|stage| Document::load(&plan.config(node, stage)).map(|file| (stage, file)));
         let optional = |path: PathBuf| path.exists().then(|| Document::load(&path)).transpose();
+        let jaas = plan.given_jaas(node.id);
+        let jaas = if_exists(fs::read_to_string(&jaas)).map_err(FileError::at(&jaas, "read"))?;
         Ok(NodeFiles {
             stages: stages.collect::<Result<_, _>>()?,
             given: optional(plan.given(node.id))?,
+            jaas: jaas.map(Secret),
             started_with: optional(plan.started_with(node.id))?,
             replaced: Replaced::load(plan, node.id)?,
         })

@@ -20,8 +20,8 @@ use itertools::Itertools;
 use kraft_bridge_config::{Properties, View};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::{NodeId, Secret};
 
 use self::merge::merge;
 pub use self::nodes::log_dir_pattern;
@@ -60,6 +60,8 @@ struct NodeFiles {
     stages: BTreeMap<Stage, Document>,
     /// The file that was last passed as `--broker-config`.
     given: Option<Document>,
+    /// The text of the broker's JAAS file at the last refresh. The view has only the current one.
+    jaas: Option<Secret<String>>,
     /// The file that the plan last started the node with.
     started_with: Option<Document>,
     replaced: Replaced,
@@ -130,6 +132,7 @@ impl Draft {
             );
         }
         next.add_brokers(cluster, changes, &given);
+        next.absorb_jaas_files();
         let brokers = next.current_brokers(cluster, &planned, &changes.removed, controllers)?;
         // Controllers and clients have the stores and credentials of one broker, and keep them if that one is gone.
         let staying = planned.iter().map(|old| {

@@ -7,8 +7,8 @@ use itertools::Itertools;
 use kraft_bridge_config::keys::{KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIRS, NODE_ID};
 use kraft_bridge_config::{Properties, inter_broker_name};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{Changes, Draft, NodeFiles};
 use crate::generate::broker::{Broker, endpoints};
@@ -82,11 +82,15 @@ impl Draft {
     }
 
     fn original(&self, id: NodeId, files: &NodeFiles) -> Option<BrokerFile> {
-        Some(BrokerFile::new(
+        let mut file = BrokerFile::new(
             files.stages.get(&Stage::Original)?.clone(),
             self.jaas_file.as_deref(),
             self.view.of_node(id).as_ref().unwrap_or(&self.view),
-        ))
+        );
+        if let Some(Secret(text)) = &files.jaas {
+            file.resolved = file.resolved.with_jaas_text(text);
+        }
+        Some(file)
     }
 
     /// Returns the brokers with the addresses and the dynamic configs that their files were generated for.

@@ -1,4 +1,5 @@
-use kraft_bridge_config::View;
+use kraft_bridge_config::{NodeCopies, OperatorFiles, View};
+use kraft_bridge_protocol::Secret;
 
 use super::*;
 use crate::replaced::changed_keys;
@@ -108,6 +109,48 @@ fn password_from_any_stage_reaches_all_files_and_stays() {
             setup.assert_unchanged(&draft, &running(1, &old));
         }
     }
+}
+
+#[test]
+fn password_from_a_nodes_jaas_file_replaces_the_earlier_one() {
+    const JAAS: &str = "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required \
+        username=b password=old; };";
+    let mut setup = Setup::new(&[&format!(
+        "{PLAIN}listeners=SASL_PLAINTEXT://b1:9092\nsecurity.inter.broker.protocol=SASL_PLAINTEXT\n\
+         sasl.mechanism.inter.broker.protocol=PLAIN"
+    )])
+    .online();
+    setup.jaas = Some(JAAS);
+    let root = tempfile::tempdir().unwrap();
+    let (copy, options) = (
+        root.path().join("jaas"),
+        "-Djava.security.auth.login.config=/jaas",
+    );
+    let node = NodeCopies {
+        id: NodeId(1),
+        root: root.path().to_owned(),
+        variables: Secret([("KAFKA_OPTS".to_owned(), options.to_owned())].into()),
+    };
+    let view = View::cluster(vec![node], OperatorFiles::default(), View::LOCAL.route);
+    fs::write(&copy, JAAS).unwrap();
+    let old = Draft::new(&setup.generate(), None, &view);
+    let files_with =
+        |draft: &Draft, password: &str| {
+            let text = format!("password=\"{password}\"");
+            let files = draft.files(None).unwrap().into_iter();
+            Vec::from_iter(files.filter_map(|(path, content)| {
+                String::from_utf8_lossy(&content).contains(&text).then_some(path)
+            }))
+        };
+
+    fs::write(&copy, JAAS.replace("old", "new")).unwrap();
+    let new = old.refresh(&setup.cluster, &Changes::default()).unwrap();
+
+    assert!(files_with(&old, "old").len() > 1);
+    assert_eq!(files_with(&new, "new"), files_with(&old, "old"));
+    assert!(files_with(&new, "old").is_empty() && new.findings.is_empty());
+    fs::remove_file(&copy).unwrap();
+    setup.assert_unchanged(&new, &Changes::default());
 }
 
 #[test]
