@@ -1,4 +1,4 @@
-# The broker's entrypoint reads its passwords from secrets, and writes its PEM files into the settings.
+# The broker's entrypoint reads its passwords from a secret and a mount, and writes its PEM files into the settings.
 services:
   zookeeper:
     image: kraft-bridge-test/zookeeper:1
@@ -22,13 +22,13 @@ services:
       KAFKA_INTER_BROKER_USER: broker
       KAFKA_INTER_BROKER_PASSWORD_FILE: /run/secrets/broker
       KAFKA_CLIENT_USERS: client
-      KAFKA_CLIENT_PASSWORDS_FILE: /run/secrets/client
+      KAFKA_CLIENT_PASSWORDS_FILE: /bitnami/kafka/passwords/client
     secrets:
       - broker
-      - client
     volumes:
       - kafka:/bitnami
       - ./secrets/certs:/bitnami/kafka/config/certs:ro
+      - ./secrets/client:/bitnami/kafka/passwords/client:ro
     healthcheck:
       test: netstat -ltn | grep -q :9092
       interval: 5s
@@ -51,8 +51,6 @@ services:
 secrets:
   broker:
     file: secrets/broker
-  client:
-    file: secrets/client
 
 volumes:
   kafka:

@@ -56,13 +56,18 @@ fn bitnami_project_keeps_its_passwords_and_its_shared_zookeeper() {
 fn bitnami_project_keeps_reading_its_secrets_from_files() {
     let host = Host::start("compose-bitnami-files", "bitnami-files");
     let sends = Traffic::start(&host, "before", SENDS).finish();
-    host.kraft_bridge(PLAN_OFFLINE, 0);
+    assert_contains(
+        &host.kraft_bridge(PLAN_OFFLINE, 0),
+        "with the mount at /bitnami/kafka/passwords/client, the broker cannot create its log directory",
+    );
 
     let output = host.kraft_bridge(&format!("{APPLY} --yes"), 0);
 
     assert!(!output.contains("[values-copied]") && !output.contains("[changed-by-restart]"));
     assert!(!reviewed_file(&host).contains("BEGIN"));
     host.shell("test ! -e kafka-private");
+    // The advice for that mount.
+    host.shell("sed -i 's|/bitnami/kafka/passwords|/passwords|' compose.yaml");
     // The clients now have another password, and trust only a new certificate.
     host.shell(&format!(
         "./create-secrets && {UP} --force-recreate --remove-orphans"
@@ -71,14 +76,7 @@ fn bitnami_project_keeps_reading_its_secrets_from_files() {
     assert_clone_starts(&host, ".env secrets", "1");
 
     host.run(&format!("{UP} --wait"));
-    let output = host.kraft_bridge("plan --refresh plan", 1);
-    assert_contains(
-        &output,
-        "correct the protocol, the credentials or the trust store in this file",
-    );
-    host.shell(
-        r#"sed -i "s/made-up-secret-of-broker-[0-9]*/$(cat secrets/broker)/" plan/broker-client.properties"#,
-    );
+    host.kraft_bridge("plan --refresh plan", 0);
     host.kraft_bridge(REVERT, 0);
     assert_version(&host, &["kafka"], KAFKA_3_9);
     assert_served(&host, &[sends]);
