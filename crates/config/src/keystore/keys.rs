@@ -11,8 +11,7 @@ use crate::{ConfigError, FileRef, Properties};
 /// Unsupported ways of configuring certificates, each with the fix.
 pub const UNSUPPORTED_STORE_KEYS: [(&str, &str); 1] = [(
     "ssl.engine.factory.class",
-    "custom Java classes are not supported; set ssl.keystore.location and ssl.truststore.location \
-         instead",
+    "custom Java classes are not supported; set ssl.keystore.location and ssl.truststore.location instead",
 )];
 
 /// The configuration keys of one store.

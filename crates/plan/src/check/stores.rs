@@ -38,8 +38,24 @@ type StoreId = (Store, FileRef, bool, [Option<String>; 2]);
 pub(super) struct StoreCache(RefCell<BTreeMap<StoreId, Opened>>);
 
 impl Store {
-    /// Returns the keys that identify and open the store, starting with its location and the key that replaces that.
-    pub(super) fn keys(self) -> &'static [&'static str] {
+    /// Returns the key that has the path of the store.
+    pub(super) fn path_key(self) -> &'static str {
+        match self {
+            Store::Key => SSL_KEYSTORE_LOCATION,
+            Store::Trust => SSL_TRUSTSTORE_LOCATION,
+        }
+    }
+
+    /// Returns the key that has the content of the store, in place of a path.
+    fn inline_key(self) -> &'static str {
+        match self {
+            Store::Key => SSL_KEYSTORE_KEY,
+            Store::Trust => SSL_TRUSTSTORE_CERTIFICATES,
+        }
+    }
+
+    /// Returns the keys that identify and open the store.
+    fn keys(self) -> &'static [&'static str] {
         match self {
             Store::Key => &[
                 SSL_KEYSTORE_LOCATION,
@@ -77,18 +93,22 @@ impl Stores<'_> {
 
     /// Returns the key that sets the location or the content of a store.
     pub(super) fn location_key(&self, store: Store) -> String {
-        self.properties
-            .effective_key(store.keys()[usize::from(self.is_inline(store))])
+        let key = if self.is_inline(store) {
+            store.inline_key()
+        } else {
+            store.path_key()
+        };
+        self.properties.effective_key(key)
     }
 
     /// Returns the name of a store for messages; `None` if it is not set.
     pub(super) fn location(&self, store: Store) -> Option<&str> {
         let inline = self.is_inline(store).then_some("the inline store");
-        self.properties.non_empty(store.keys()[0]).or(inline)
+        self.properties.non_empty(store.path_key()).or(inline)
     }
 
     fn is_inline(&self, store: Store) -> bool {
-        self.properties.non_empty(store.keys()[1]).is_some()
+        self.properties.non_empty(store.inline_key()).is_some()
     }
 
     fn material(&self, store: Store) -> Result<Option<KeyMaterial>, ConfigError> {

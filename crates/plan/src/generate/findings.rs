@@ -81,7 +81,8 @@ fn custom_principal_builder(broker: &Broker) -> Option<Finding> {
     Some(Code::PrincipalBuilderNotCopied.at_file(broker.file.path(), format!("{key} is {class}")))
 }
 
-/// Reports the keys that refer to files on the host of `broker` or have its private key, if the controller runs on another host.
+/// Reports the keys that refer to files on the host of `broker` or have its private key, if the controller runs on
+/// another host.
 fn required_files(node: &Node, broker: &Broker, configs: &Configs) -> Option<Finding> {
     let stages = configs.range((node.id, Stage::Original)..=(node.id, Stage::Final));
     let values = stages.flat_map(|(_, document)| document.values().with_prefix(""));

@@ -313,7 +313,7 @@ impl<'a> Connections<'a> {
                     "no key store is set, but {key} in {} requires a certificate",
                     server.path()
                 );
-                return Some(client.at(Code::CredentialsRejected, Store::Key.keys()[0], problem));
+                return Some(client.at(Code::CredentialsRejected, Store::Key.path_key(), problem));
             }
             if server_tls.client_auth != ClientAuth::None
                 && let Some(finding) = certificate_problem(&client.stores, &server.stores, None)

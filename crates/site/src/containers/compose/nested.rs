@@ -36,17 +36,15 @@ impl Nested {
         for point in points("bind") {
             let has_data =
                 holds_data(point, log_dirs) || log_dirs.iter().any(|log_dir| point.starts_with(log_dir));
+            let directory = parents.iter().find_map(|parent| child(parent, point));
+            let Some(directory) = directory.filter(|_| !has_data) else {
+                continue;
+            };
             // A setting can name the directory of a mounted file, or a pattern in it.
-            match parents
-                .iter()
-                .find_map(|parent| child(parent, point))
-                .filter(|_| !has_data)
-            {
-                Some(directory) if used.iter().any(|path| path.starts_with(&directory)) => {
-                    nested.kept.push(point.into())
-                }
-                Some(_) => nested.movable.push(point.into()),
-                None => {}
+            if used.iter().any(|path| path.starts_with(&directory)) {
+                nested.kept.push(point.into());
+            } else {
+                nested.movable.push(point.into());
             }
         }
         nested
@@ -61,11 +59,8 @@ impl Nested {
 
     /// Returns the place of a `path` after [`Nested::move_out`].
     pub(super) fn moved(&self, path: String) -> String {
-        if self
-            .movable
-            .iter()
-            .any(|point| Path::new(&path).starts_with(point))
-        {
+        let contains = |point: &PathBuf| Path::new(&path).starts_with(point);
+        if self.movable.iter().any(contains) {
             outside(path.as_ref()).display().to_string()
         } else {
             path
@@ -98,12 +93,8 @@ pub(super) fn move_back(parts: Vec<&mut Value>) {
 }
 
 fn change_targets(part: &mut Value, change: impl Fn(&Path) -> Option<PathBuf>) {
-    for entry in part
-        .get_mut("volumes")
-        .and_then(Value::as_array_mut)
-        .into_iter()
-        .flatten()
-    {
+    let entries = part.get_mut("volumes").and_then(Value::as_array_mut);
+    for entry in entries.into_iter().flatten() {
         if let Some(path) = change(target(entry).as_ref()) {
             set_target(entry, &path);
         }
@@ -145,7 +136,10 @@ mod tests {
 
     #[test]
     fn mounts_return_to_a_volume_in_another_file() {
-        let written = |[first, second]: [&str; 2]| json!({"volumes": [format!("${{A:-./a}}:{first}:ro"), bind(second), bind("/mnt/host/own")]});
+        let written = |[first, second]: [&str; 2]| {
+            let short = format!("${{A:-./a}}:{first}:ro");
+            json!({"volumes": [short, bind(second), bind("/mnt/host/own")]})
+        };
         let points = ["/v/kafka/a", "/v/kafka/b"];
         let mut part = written(points);
 

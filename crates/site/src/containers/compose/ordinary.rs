@@ -208,13 +208,8 @@ fn move_nested_mounts(
     let inputs = inputs.filter_map(|(name, path)| credentials::stands_for_file(name).then_some(path));
     let texts = definition.variables.values().chain(inputs);
     let mut used = Vec::from_iter(texts.flat_map(|text| references::absolute_paths(text)));
-    used.extend(
-        cluster
-            .template(definition.node)
-            .files
-            .keys()
-            .map(PathBuf::as_path),
-    );
+    let copied = cluster.template(definition.node).files.keys();
+    used.extend(copied.map(PathBuf::as_path));
     let nested = Nested::find(&own.resolved, &cluster.log_dirs(definition.node), &used);
     files.parts_mut(service).for_each(|part| nested.move_out(part));
     let mounted = std::mem::take(&mut own.variables.mounted).into_iter();

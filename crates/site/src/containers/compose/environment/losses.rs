@@ -71,12 +71,8 @@ impl OwnVariables {
         let has_scram = wanted
             .iter()
             .any(|(name, value)| name.ends_with("ENABLED_MECHANISMS") && value.contains("SCRAM"));
-        if has_scram
-            && self
-                .resolved
-                .keys()
-                .any(|name| name.starts_with(CLIENT_PASSWORDS))
-        {
+        let mut names = self.resolved.keys();
+        if has_scram && names.any(|name| name.starts_with(CLIENT_PASSWORDS)) {
             lost.push(format!(
                 "unlike {CLIENT_PASSWORDS}, no variable of the new image sets SCRAM credentials. An old password stays \
                  valid for SCRAM until you change it with `kafka-configs.sh`"
