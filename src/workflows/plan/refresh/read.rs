@@ -217,15 +217,15 @@ impl Reader<'_, '_> {
         Ok(())
     }
 
-    /// Queries the nodes that are registered or listen.
-    fn describe(&self, seen: &Seen, changes: &Changes) -> RunningConfigs {
+    /// Queries the nodes that are registered or listen, and sets [`Changes::keeps_jaas_files`].
+    fn describe(&self, seen: &Seen, changes: &mut Changes) -> RunningConfigs {
         let mut brokers = seen.preview.broker_endpoints(&seen.cluster);
         let mut controllers = changes.controllers.clone().unwrap_or_default();
         controllers
             .retain(|id, endpoint| !brokers.contains_key(id) && controller_responds(self.plan, endpoint));
         brokers.retain(|id, _| seen.cluster.brokers.contains_key(id) || seen.processes.contains_key(id));
         let mut described = RunningConfigs::new();
-        for draft in [&seen.preview, self.draft] {
+        let [accepts_new, accepts_either] = [&seen.preview, self.draft].map(|draft| {
             for (nodes, file) in [
                 (&brokers, &draft.broker_client),
                 (&controllers, &draft.controller_client),
@@ -239,7 +239,9 @@ impl Reader<'_, '_> {
                 );
                 described.extend(results);
             }
-        }
+            brokers.keys().any(|id| matches!(described.get(id), Some(Ok(_))))
+        });
+        changes.keeps_jaas_files = accepts_either && !accepts_new;
         described
     }
 

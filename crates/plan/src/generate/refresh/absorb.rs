@@ -32,12 +32,15 @@ struct Difference {
 }
 
 impl Draft {
-    /// Takes each broker's JAAS file from the view. A broker without a readable one keeps the earlier text.
-    pub(super) fn absorb_jaas_files(&mut self) {
+    /// Takes the brokers' JAAS files from the view; without `replaces`, only for those that have none yet. A broker
+    /// without a readable file keeps the earlier text.
+    pub(super) fn absorb_jaas_files(&mut self, replaces: bool) {
         for (id, files) in &mut self.nodes {
-            let file = self.view.of_node(*id).and_then(|view| view.jaas_file());
-            if files.stages.contains_key(&Stage::Original)
-                && let Some(Ok(text)) = file.map(|file| file.read_text())
+            let is_broker = files.stages.contains_key(&Stage::Original);
+            if is_broker
+                && (replaces || files.jaas.is_none())
+                && let Some(file) = self.view.of_node(*id).and_then(|view| view.jaas_file())
+                && let Ok(text) = file.read_text()
             {
                 files.jaas = Some(Secret(text));
             }

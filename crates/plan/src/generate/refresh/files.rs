@@ -32,7 +32,7 @@ impl Draft {
             jaas_file: jaas_file.map(Path::to_owned),
             view: view.clone(),
         };
-        draft.absorb_jaas_files();
+        draft.absorb_jaas_files(false);
         draft
     }
 
@@ -44,7 +44,7 @@ impl Draft {
     pub fn load(plan: &Plan) -> Result<Draft, GenerateError> {
         let nodes = plan.manifest.nodes.iter();
         let nodes = nodes.map(|node| NodeFiles::load(plan, node).map(|files| (node.id, files)));
-        Ok(Draft {
+        let mut draft = Draft {
             manifest: plan.manifest.clone(),
             broker_client: Document::load(&plan.broker_client())?,
             controller_client: Document::load(&plan.controller_client())?,
@@ -53,7 +53,10 @@ impl Draft {
             nodes: nodes.collect::<Result<_, _>>()?,
             jaas_file: plan.existing_zookeeper_jaas(),
             view: plan.view.clone(),
-        })
+        };
+        // A plan of version 0.3.0 has no record of them.
+        draft.absorb_jaas_files(false);
+        Ok(draft)
     }
 
     /// Returns the configuration files of all nodes.

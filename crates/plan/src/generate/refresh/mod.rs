@@ -76,6 +76,8 @@ pub struct Changes {
     pub controller_files: Vec<Properties>,
     /// The settings of the running nodes. A registered broker that the plan lacks is added.
     pub running: BTreeMap<NodeId, RunningConfig>,
+    /// True if the brokers accept only the earlier credentials, so that an edited JAAS file is not in effect yet.
+    pub keeps_jaas_files: bool,
     /// The brokers that are permanently gone.
     pub removed: Vec<NodeId>,
     /// All controllers; `None` for those of the plan.
@@ -132,7 +134,7 @@ impl Draft {
             );
         }
         next.add_brokers(cluster, changes, &given);
-        next.absorb_jaas_files();
+        next.absorb_jaas_files(!changes.keeps_jaas_files);
         let brokers = next.current_brokers(cluster, &planned, &changes.removed, controllers)?;
         // Controllers and clients have the stores and credentials of one broker, and keep them if that one is gone.
         let staying = planned.iter().map(|old| {

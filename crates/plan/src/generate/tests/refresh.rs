@@ -144,6 +144,11 @@ fn password_from_a_nodes_jaas_file_replaces_the_earlier_one() {
         };
 
     fs::write(&copy, JAAS.replace("old", "new")).unwrap();
+    let not_restarted = Changes {
+        keeps_jaas_files: true,
+        ..Changes::default()
+    };
+    setup.assert_unchanged(&old, &not_restarted);
     let new = old.refresh(&setup.cluster, &Changes::default()).unwrap();
 
     assert!(files_with(&old, "old").len() > 1);

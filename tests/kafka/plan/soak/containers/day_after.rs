@@ -66,7 +66,11 @@ fn bitnami_project_keeps_reading_its_secrets_from_files() {
     assert!(!output.contains("[values-copied]") && !output.contains("[changed-by-restart]"));
     assert!(!reviewed_file(&host).contains("BEGIN"));
     host.shell("test ! -e kafka-private");
-    // The advice for that mount.
+    // The broker has not read this password, so the plan must keep the old one.
+    host.shell("docker compose exec -T kafka sed -i s/of-broker/pending/ /tmp/jaas.conf");
+    host.kraft_bridge("plan --refresh plan", 0);
+    host.shell("grep -q pending plan/containers/brokers/1/tmp/jaas.conf");
+    // The advice for the mount.
     host.shell("sed -i 's|/bitnami/kafka/passwords|/passwords|' compose.yaml");
     // The clients now have another password, and trust only a new certificate.
     host.shell(&format!(
