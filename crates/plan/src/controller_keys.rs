@@ -1,8 +1,6 @@
 //! The settings that each broker applies in ZooKeeper mode, and that the controllers apply in KRaft mode. `generate`
 //! copies them, and `check` compares them.
 
-use kraft_bridge_metadata::version::ReleaseLine;
-
 use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, SUPER_USERS};
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 
@@ -30,8 +28,3 @@ pub(crate) const TIERED_LIMITS: [&str; 5] = [
 ];
 /// The counterpart of `broker.session.timeout.ms` in ZooKeeper mode.
 pub(crate) const ZOOKEEPER_SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";
-
-/// Returns the default of that key in a release line. Kafka 2.5 raised it (KIP-537).
-pub(crate) fn default_zookeeper_session_ms(line: ReleaseLine) -> u32 {
-    if line < (2, 5) { 6_000 } else { 18_000 }
-}

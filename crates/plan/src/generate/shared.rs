@@ -11,7 +11,6 @@ use super::releases::Releases;
 use super::translate;
 use crate::controller_keys::{
     AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS, ZOOKEEPER_SESSION_TIMEOUT,
-    default_zookeeper_session_ms,
 };
 use crate::document::Document;
 
@@ -68,7 +67,7 @@ impl SharedSettings {
         };
         SharedSettings {
             brokers: brokers.iter().map(values).collect(),
-            session_millis: brokers.iter().filter_map(|it| session_millis(it, releases)).max(),
+            session_millis: brokers.iter().filter_map(session_millis).max(),
         }
     }
 
@@ -91,15 +90,11 @@ impl SharedSettings {
     }
 }
 
-/// Returns the session timeout that a broker has, if it is longer than the controllers' default.
-fn session_millis(broker: &Broker, releases: &Releases) -> Option<u32> {
+/// Returns the session timeout that the operator has set for a broker, if it is longer than the controllers' default.
+/// ZooKeeper mode's default is not kept, because with Kafka 4 each later restart lasts at least one session.
+fn session_millis(broker: &Broker) -> Option<u32> {
     let millis = |key| broker.resolved.get(key)?.parse::<u32>().ok();
-    let default = default_zookeeper_session_ms(releases.brokers[&broker.id].earliest.line());
-    Some(
-        millis(ZOOKEEPER_SESSION_TIMEOUT)
-            .unwrap_or(default)
-            .min(SESSION_MILLIS_MAX),
-    )
-    .max(millis(BROKER_SESSION_TIMEOUT_MS))
-    .filter(|millis| *millis > SESSION_MILLIS_DEFAULT)
+    let granted = millis(ZOOKEEPER_SESSION_TIMEOUT).map(|millis| millis.min(SESSION_MILLIS_MAX));
+    let longest = granted.max(millis(BROKER_SESSION_TIMEOUT_MS));
+    longest.filter(|millis| *millis > SESSION_MILLIS_DEFAULT)
 }

@@ -18,7 +18,7 @@ use crate::Manifest;
 /// The first step. Clients have changed the cluster since the checks before it, so no run repeats those.
 pub(super) const CHECK: Step = Step::Cluster(Operation::CheckHandOver);
 
-/// More than the default session timeout of a migrated broker, which is 18 seconds.
+/// More than a broker's usual session timeout: 9 seconds, or 18 if it was carried over from ZooKeeper mode.
 const SESSION_EXPIRY: Duration = Duration::from_secs(30);
 
 pub(super) fn steps(manifest: &Manifest) -> Vec<Step> {

@@ -15,7 +15,7 @@ use super::context::Context;
 use super::definitions::{LAST_SOURCE, number};
 use super::file::File;
 use crate::Stage;
-use crate::controller_keys::{ZOOKEEPER_SESSION_TIMEOUT, default_zookeeper_session_ms};
+use crate::controller_keys::ZOOKEEPER_SESSION_TIMEOUT;
 
 /// Compares the final files of a plan with the source release. Reports each change once.
 pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
@@ -45,14 +45,9 @@ pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding
 }
 
 fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Finding> {
-    let default = default_zookeeper_session_ms(context.source) as usize;
-    let values = context
-        .originals
-        .iter()
-        .map(|old| old.properties.get(ZOOKEEPER_SESSION_TIMEOUT));
-    let was = values
-        .filter_map(|it| it.map_or(Ok(default), str::parse).ok())
-        .max()?;
+    let files = context.originals.iter();
+    let values = files.filter_map(|old| old.properties.get(ZOOKEEPER_SESSION_TIMEOUT));
+    let was: usize = values.filter_map(|value| value.parse().ok()).max()?;
     let now = effective(controller, BROKER_SESSION_TIMEOUT_MS, context)?;
     let problem = format!("{BROKER_SESSION_TIMEOUT_MS}={now} replaces {ZOOKEEPER_SESSION_TIMEOUT}={was}");
     (now < was).then(|| {

@@ -39,9 +39,12 @@ fn problems(key: &str, source: ReleaseLine, lines: &str, topics: &[(&str, i32)])
 #[test]
 fn shorter_session_is_reported() {
     for (source, lines, count) in [
-        ((2, 8), "", 1),
-        ((2, 8), "broker.session.timeout.ms=18000", 0),
-        ((2, 4), "", 0),
+        ((2, 8), "", 0),
+        (
+            (2, 8),
+            "zookeeper.session.timeout.ms=18000\nbroker.session.timeout.ms=18000",
+            0,
+        ),
         ((2, 4), "zookeeper.session.timeout.ms=10000", 1),
     ] {
         assert_eq!(

@@ -332,7 +332,8 @@ fn controllers_bind_all_interfaces_if_the_brokers_do() {
 #[test]
 fn controllers_get_the_longest_zookeeper_session() {
     for (millis, expected) in [
-        (6000, Some("18000")),
+        (6000, None),
+        (18_000, Some("18000")),
         (30_000, Some("30000")),
         (600_000, Some("40000")),
     ] {
