@@ -134,8 +134,11 @@ public class Busy {
 
     /** Returns the records per second. A pause between two bursts is longer than a restart can explain. */
     private static double rate(int topic, int second) {
+        if (topic == BURSTS) {
+            return Math.floorMod(second, 110) < 40 ? 4 : 0;
+        }
         if (topic % 10 == BURSTS) {
-            return Math.floorMod(second + topic, 110) < 40 ? 4 : 0;
+            return Math.floorMod(second + 3 * topic, 300) < 150 ? 4 : 0;
         }
         return 0.2 + 0.3 * (topic % 7);
     }

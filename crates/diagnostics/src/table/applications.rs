@@ -97,7 +97,9 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a topic received records at a steady rate until a restarted broker became its leader",
         impact: "its producer may be failing, possibly without an error",
         fix: "read the producer's log. On Kafka 4, search the brokers' logs for \"unsupported version\", and upgrade \
-            such a client. Repair the cause and continue, or roll back";
+            such a client. Repair the cause and continue, or roll back",
+        note: "if the whole topic is silent after less than ten minutes of uninterrupted traffic, and the restarted brokers \
+            serve three times as many other topics, it is reported as `client-silent` instead";
     GroupStopped = "group-stopped", Blocker(ByCode),
         summary: "a group committed offsets at a steady rate until a restarted broker took over",
         impact: "its consumers may be failing. If only their commits fail, they process the records again after \
@@ -109,7 +111,7 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "their clients may be unable to connect or to authenticate",
         fix: "read the log of one of these applications. Repair the cause and continue, or roll back";
     ClientSilent = "client-silent", Warning,
-        summary: "a topic or a group that had steady traffic is silent, but not since a restarted broker took over",
+        summary: "a topic or a group that had steady traffic is silent, without evidence that a restarted broker is the cause",
         impact: "its application may have finished, paused or failed",
         fix: "check these applications";
     ActivityNotChecked = "activity-not-checked", Warning,

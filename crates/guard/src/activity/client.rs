@@ -11,60 +11,79 @@ use super::{Extent, RECOVERY_MS, Subject, Tracker};
 
 /// The longest gap of a client that the last check waits for although it has worked: a default commit interval.
 const FREQUENT_MS: i64 = 7_000;
+/// The number of topics that the restarted brokers must serve for each one whose silence counts as a coincidence.
+const SERVED_PER_SILENT: usize = 3;
 
-/// The signals that stand for each other: one of them proves that the restarted brokers serve the client. Not empty.
-pub(super) struct Client<'a>(Vec<(&'a Subject, &'a Signal)>);
+/// The signals that stand for each other: one of them proves that the restarted brokers serve the client.
+pub(super) struct Client<'a> {
+    /// Not empty.
+    signals: Vec<(&'a Subject, &'a Signal)>,
+    /// True for a topic that became silent when a restarted broker took over, if that may be a coincidence.
+    pub(super) is_between_bursts: bool,
+}
 
 impl Tracker {
     /// Returns the clients whose topics and groups still exist.
     pub(super) fn clients(&self) -> Vec<Client<'_>> {
         let existing = self.signals.iter().filter(|(_, it)| !it.is_deleted());
         let chunks = existing.chunk_by(|&(subject, _)| (discriminant(subject), subject.name()));
-        chunks
-            .into_iter()
-            .map(|(_, signals)| Client(signals.collect()))
-            .collect()
+        let mut clients = Vec::from_iter(chunks.into_iter().map(|(_, signals)| Client {
+            signals: signals.collect(),
+            is_between_bursts: false,
+        }));
+        let served = clients
+            .iter()
+            .filter(|it| it.is_topic() && it.is_proven())
+            .count();
+        // If only some partitions are silent, the producer is still running, which is evidence against their leaders.
+        let may_pause =
+            |it: &&mut Client<'_>| it.is(Signal::may_have_ended_burst) && it.suspects().next().is_some();
+        let silent = clients.iter_mut().filter(may_pause).collect_vec();
+        if silent.len() * SERVED_PER_SILENT <= served {
+            silent.into_iter().for_each(|it| it.is_between_bursts = true);
+        }
+        clients
     }
 }
 
 impl Client<'_> {
     pub(super) fn is_topic(&self) -> bool {
-        matches!(self.0[0].0, Subject::Produce(..))
+        matches!(self.signals[0].0, Subject::Produce(..))
     }
 
     pub(super) fn name(&self) -> String {
-        format!("{} {}", self.0[0].0.noun(), self.0[0].0.name())
+        format!("{} {}", self.signals[0].0.noun(), self.signals[0].0.name())
     }
 
     /// Returns true if `predicate` holds for the whole topic, or for the group's commits in any topic.
     pub(super) fn is(&self, predicate: impl Fn(&Signal) -> bool) -> bool {
-        self.0
+        self.signals
             .iter()
             .any(|(subject, signal)| subject.is_main() && predicate(signal))
     }
 
     pub(super) fn is_proven(&self) -> bool {
-        self.0.iter().any(|(_, it)| it.trial == Trial::Proven)
+        self.signals.iter().any(|(_, it)| it.trial == Trial::Proven)
     }
 
     pub(super) fn is_accepted(&self, accepted: &[Acceptance]) -> bool {
-        self.0[0].0.is_accepted(accepted)
+        self.signals[0].0.is_accepted(accepted)
     }
 
     /// Returns the signals whose silence would be evidence against the restarted brokers.
     fn suspects(&self) -> impl Iterator<Item = &(&Subject, &Signal)> {
         // A sticky partitioner moves on to a partition that had no steady traffic (KIP-794).
-        let is_replaced = |signal| self.is_topic() && self.0.iter().any(|it| it.1.has_replaced(signal));
-        let is_proven = self.is_proven();
-        self.0.iter().filter(move |(_, it)| {
-            !is_proven && matches!(it.trial, Trial::Suspect(_)) && it.is_expected() && !is_replaced(it)
+        let is_replaced = |signal| self.is_topic() && self.signals.iter().any(|it| it.1.has_replaced(signal));
+        let is_cleared = self.is_proven() || self.is_between_bursts;
+        self.signals.iter().filter(move |(_, it)| {
+            !is_cleared && matches!(it.trial, Trial::Suspect(_)) && it.is_expected() && !is_replaced(it)
         })
     }
 
     /// Returns true if a check that has lasted for `check_ms` needs more samples. It waits for no signal whose limit
     /// exceeds `limit_ms`, unless only the search of its log remains.
     pub(super) fn is_pending(&self, extent: Extent, check_ms: i64, limit_ms: i64) -> bool {
-        if self.stop().is_some() {
+        if self.is_between_bursts || self.stop().is_some() {
             return false;
         }
         let mut suspects = self

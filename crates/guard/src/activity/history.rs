@@ -24,6 +24,18 @@ impl History {
         *pause_ms = found.0.saturating_sub(time.0).max(*pause_ms);
     }
 
+    /// Returns the time for which records have arrived without a pause of `pause_ms`, up to the last one; `None` if no
+    /// search has found a record.
+    pub(super) fn uninterrupted_ms(&self, pause_ms: i64) -> Option<i64> {
+        let (first, last) = (self.0.first_key_value()?, self.0.last_key_value()?);
+        let start = self
+            .0
+            .iter()
+            .rfind(|(_, before)| **before >= pause_ms)
+            .unwrap_or(first);
+        Some(last.0.0.saturating_sub(start.0.0))
+    }
+
     /// Returns a lower bound of the longest pause that is no exception. The time before the first record is no pause.
     pub(super) fn longest_pause_ms(&self) -> i64 {
         let mut pauses = Vec::from_iter(self.0.values().skip(1).copied());

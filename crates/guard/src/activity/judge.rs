@@ -181,6 +181,12 @@ impl Tracker {
         };
         report(
             Code::ClientSilent,
+            "bursts",
+            |it| it.is_between_bursts,
+            "received no records on a restarted broker, but may be between two bursts",
+        );
+        report(
+            Code::ClientSilent,
             "silent",
             |it| it.is(Signal::is_overdue),
             "stopped moving for longer than ever before",

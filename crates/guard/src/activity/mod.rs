@@ -6,7 +6,8 @@
 //!
 //! A broker counts a request with a removed version in no metric, and some libraries hide the error. The only sign is
 //! a high watermark or a committed offset that no longer moves. A [`Tracker`] receives samples during the whole run.
-//! It reports a blocker if traffic ends when a restarted broker takes it over, or if most traffic ends.
+//! It reports a blocker if traffic ends when a restarted broker takes it over, or if most traffic ends. The end of
+//! what may be a burst is only a warning, if the restarted brokers serve most other topics.
 
 mod check;
 mod client;
@@ -34,6 +35,8 @@ pub use self::tracker::Tracker;
 
 /// The time that a working client may need after a restart: a session timeout of 45 s, and a rebalance.
 const RECOVERY_MS: i64 = 60_000;
+/// The time from which uninterrupted activity is neither a short job nor a burst.
+const ESTABLISHED_MS: i64 = 600_000;
 
 /// An offset that clients move.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

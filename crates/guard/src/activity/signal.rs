@@ -8,8 +8,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::RECOVERY_MS;
 use super::readings::Reading;
+use super::{ESTABLISHED_MS, History, RECOVERY_MS};
 
 /// The number of moves from which a subject has a rate.
 const MOVES_MIN: i64 = 4;
@@ -19,6 +19,8 @@ const GAP_DIVISOR: i64 = 3;
 const LATE_MOVES: u8 = 2;
 /// The shortest silence that is unusual.
 const SILENCE_MS_MIN: i64 = 10_000;
+/// The shortest pause that separates two bursts. A restart causes shorter ones.
+const BURST_PAUSE_MS_MIN: i64 = 30_000;
 /// The time for which a blocker waits for the search of a log: three samples of a large cluster.
 const SEARCH_TIMEOUT_MS: i64 = 30_000;
 /// The number of complete samples without a subject, from which it is deleted. One can miss a group that moves.
@@ -44,6 +46,9 @@ pub(super) struct Signal {
     pub(super) gap_ms: i64,
     /// The longest pause in its log; `None` if that was not searched.
     pub(super) pause_ms: Option<i64>,
+    /// The time from its last pause between bursts, or else from its first record, to its last move; `None` until a
+    /// search of its log has found a record.
+    uninterrupted_ms: Option<i64>,
     /// True if it moved regularly before the restarts.
     pub(super) is_steady: bool,
     pub(super) trial: Trial,
@@ -85,13 +90,21 @@ impl Signal {
         };
         self.exposure = reading.exposure;
         self.watched_ms += elapsed_ms;
-        let recent = &mut self.recent;
+        let (burst_pause_ms, recent) = (self.burst_pause_ms(), &mut self.recent);
         (recent.is_read, recent.misses, recent.is_idle) = (true, 0, reading.is_idle);
         recent.silence_ms += elapsed_ms;
         if reading.has_moved {
             let is_restart = recent.was_interrupted && recent.silence_ms < RECOVERY_MS;
             self.gap_ms = self.gap_ms.max(if is_restart { 0 } else { recent.silence_ms });
             recent.gaps_ms = [recent.gaps_ms[1], (self.moves > 0).then_some(recent.silence_ms)];
+            if let Some(time_ms) = &mut self.uninterrupted_ms {
+                let is_new_burst = recent.silence_ms >= burst_pause_ms && !is_restart;
+                *time_ms = if is_new_burst {
+                    0
+                } else {
+                    time_ms.saturating_add(recent.silence_ms)
+                };
+            }
             self.moves += 1;
             (recent.has_moved, recent.was_interrupted) = (true, false);
         }
@@ -100,6 +113,12 @@ impl Signal {
         } else if !self.is_active() {
             self.lapse_ms = self.lapse_ms.max(Some(self.recent.silence_ms));
         }
+    }
+
+    /// Adds the search of its log.
+    pub(super) fn explain(&mut self, history: &History) {
+        self.pause_ms = Some(history.longest_pause_ms());
+        self.uninterrupted_ms = history.uninterrupted_ms(self.burst_pause_ms());
     }
 
     pub(super) fn end_silence(&mut self) {
@@ -187,9 +206,21 @@ impl Signal {
         self.pause_ms > Some(self.longest_random_gap_ms())
     }
 
+    /// Returns true if it is silent after so short an activity that this may have been a burst.
+    pub(super) fn may_have_ended_burst(&self) -> bool {
+        self.is_late()
+            && self
+                .uninterrupted_ms
+                .is_some_and(|time_ms| time_ms < ESTABLISHED_MS)
+    }
+
     /// Returns the silence after which it has stopped.
     pub(super) fn limit_ms(&self) -> i64 {
         self.usual_ms().max(RECOVERY_MS)
+    }
+
+    fn burst_pause_ms(&self) -> i64 {
+        self.longest_random_gap_ms().max(BURST_PAUSE_MS_MIN)
     }
 
     fn usual_ms(&self) -> i64 {

@@ -258,6 +258,70 @@ fn harmless_silence_causes_no_alarm_and_no_wait() {
     }
 }
 
+/// Returns a cluster whose last topic has these offsets, after `served` topics that remain steady.
+fn among(served: usize, offsets: impl Fn(i64) -> [i64; 2] + 'static) -> Cluster {
+    let others = (0..served).fold(Cluster::default(), |cluster, _| cluster.topic(steady));
+    others.topic(offsets).start()
+}
+
+/// Holds the time `t` until `age` seconds before [`CHANGE`], so that a topic has no earlier records.
+fn since(age: i64, t: i64) -> i64 {
+    t.max(CHANGE - age)
+}
+
+#[test]
+fn end_of_a_burst_in_a_few_topics_is_a_warning_without_a_wait() {
+    let first = |t| stopped(since(180, t));
+    let after_one_pause = |t: i64| stopped(t.min(CHANGE - 400) + since(120, t) - (CHANGE - 120));
+    let second = move |t: i64| after_one_pause(t.min(CHANGE));
+    for mut cluster in [among(3, first), among(3, second), among(3, bursts)] {
+        assert_eq!(cluster.check(Extent::Exposed).0, []);
+        assert_eq!(cluster.finish(), [Code::ClientSilent, Code::ActivityChecked]);
+        assert!(cluster.now <= CHANGE + 10, "{}", cluster.now - CHANGE);
+
+        cluster.run(100);
+        cluster.resume();
+        assert_eq!(cluster.check(Extent::Final).0, []);
+    }
+}
+
+#[test]
+fn silence_with_evidence_against_the_brokers_is_a_blocker() {
+    for (evidence, mut cluster) in [
+        ("a long activity", among(3, |t| stopped(since(900, t)))),
+        ("few other topics", among(2, |t| stopped(since(180, t)))),
+        (
+            "a running producer",
+            among(3, |t| rejected_by_broker_0(since(180, t))),
+        ),
+    ] {
+        assert_eq!(
+            cluster.check(Extent::Exposed).0,
+            [Code::PartitionStopped],
+            "{evidence}"
+        );
+    }
+}
+
+#[test]
+fn activity_after_the_search_counts_as_evidence() {
+    // The short pause causes the only search.
+    let offsets = |t: i64| {
+        stopped(since(900, t) - (t - (CHANGE - 800)).clamp(0, 5)).map(|end| end.min(10 * (CHANGE - 5)))
+    };
+    let mut cluster = (0..3).fold(Cluster::new(offsets), |cluster, _| cluster.topic(steady));
+    cluster.now = CHANGE - 860;
+    cluster.tracker.begin_recording();
+    cluster.run(30);
+    cluster.tracker.mark_steady();
+    cluster.run(828);
+    cluster.restart(0);
+    cluster.run(2);
+    cluster.restart(1);
+
+    assert_eq!(cluster.check(Extent::Final).0, [Code::PartitionStopped]);
+}
+
 #[test]
 fn pause_is_not_judged_before_the_log_is_searched() {
     let mut cluster = Cluster::new(bursts).start();

@@ -10,15 +10,13 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::readings::Readings;
 use super::signal::{Signal, Trial};
-use super::{History, Sample, SampleRequest, Subject};
+use super::{ESTABLISHED_MS, History, Sample, SampleRequest, Subject};
 
 /// The gap of a recording that has just begun.
 const NO_SAMPLE: &str = "no broker has responded";
 
 /// Most groups never commit, so the distance between two samples of all groups doubles up to this number.
 const DISCOVERY_SAMPLES: u64 = 32;
-/// The age at which a client is not a short job, however long the recording is.
-const ESTABLISHED_MS: i64 = 600_000;
 
 /// The activity of all clients.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -194,7 +192,7 @@ impl Tracker {
         for (subject, history) in histories {
             self.signals
                 .entry(subject)
-                .and_modify(|it| it.pause_ms = Some(history.longest_pause_ms()));
+                .and_modify(|signal| signal.explain(&history));
         }
     }
 }
