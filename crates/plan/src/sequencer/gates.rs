@@ -9,6 +9,7 @@ use kraft_bridge_protocol::text::{counted, grouped, short_list};
 
 use super::observation::ZOOKEEPER_DOWN;
 use super::situation::Situation;
+use super::step::Group;
 use super::{ControllerState, MigrationState, Scope};
 use crate::{Program, Stage};
 
@@ -282,6 +283,23 @@ impl<'a> Situation<'a> {
             names.retain(|name| order.leaderless.binary_search(name).is_err());
         }
         no_partitions(&names, |list| format!("no leader for {list}"))
+    }
+
+    /// Opens if, in addition, those partitions have enough in-sync replicas for `acks=all`, or all that they can have.
+    pub(super) fn accept_writes(&self) -> Gate {
+        self.have_leaders()?;
+        let health = self.health()?;
+        let rejects_writes = |partition: &PartitionHealth| {
+            let replicas = partition
+                .replicas
+                .iter()
+                .filter(|id| !self.manifest.removed_brokers.contains(id));
+            partition.leader.is_some() && health.live_isr(partition) < partition.min_isr.min(replicas.count())
+        };
+        if self.partitions()?.iter().any(rejects_writes) {
+            self.are_in_sync(&Group::Brokers.ids(self.manifest))?;
+        }
+        Ok(())
     }
 
     /// Opens if a controller has caught up, and runs the software that it was last started with.

@@ -209,7 +209,7 @@ impl Situation<'_> {
                 self.are_live(&Group::Brokers.ids(self.manifest))?;
                 self.has_parity()
             }
-            Condition::Leaders => self.have_leaders(),
+            Condition::Leaders => self.accept_writes(),
             Condition::Replicas => self.are_in_sync(&Group::Brokers.ids(self.manifest)),
             Condition::Healthy => {
                 let mut controllers = self.manifest.controllers();

@@ -224,8 +224,9 @@ steps! {
         .details("The controllers stop writing to ZooKeeper."),
     DualWrite = "dual-write" => check("Wait for dual write")
         .details("The controllers take over, all brokers are live, and a parity check passes."),
-    Leaders = "leaders" => check("Wait until the partitions have leaders")
-        .details("**The outage ends** when every partition that had a leader has one again."),
+    Leaders = "leaders" => check("Wait until the partitions are available")
+        .details("**The outage ends** when every partition that had a leader has one again, and \
+            `min.insync.replicas` replicas in sync."),
     Replicas = "replicas" => check("Wait until all replicas are in sync"),
     Healthy = "healthy" => check("Wait until all replicas and controllers have caught up")
         .details("Each controller must run the planned program."),

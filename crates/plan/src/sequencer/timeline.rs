@@ -54,7 +54,7 @@ pub struct Milestone {
 pub struct Outage {
     /// The time of the first stop.
     pub began: Timestamp,
-    /// The time until the partitions had leaders or, in a rollback or an undo, until the brokers were ready.
+    /// The time until the partitions accepted `acks=all` writes or, in a rollback or an undo, until the brokers were ready.
     /// `None` if no end is recorded.
     pub duration_ms: Option<i64>,
     /// True if the outage spans several runs, so that it may have ended unobserved.
