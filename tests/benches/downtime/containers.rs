@@ -12,29 +12,24 @@ use super::{Cluster, Executor, KRAFT_BRIDGE, run};
 struct Platform {
     scenario: &'static str,
     target: &'static str,
-    client: &'static str,
-    brokers: &'static [&'static str],
-    restart: &'static str,
+    stop_one: &'static str,
+    stop_all: &'static str,
+    start_all: &'static str,
 }
 
 const COMPOSE: Platform = Platform {
     scenario: "wurstmeister",
     target: "--compose compose.yaml",
-    client: "docker compose exec -T clients",
-    brokers: &["kafka:9092"],
-    restart: "docker compose stop kafka && docker compose start kafka",
+    stop_one: "docker compose stop kafka",
+    stop_all: "docker compose stop kafka",
+    start_all: "docker compose start kafka",
 };
 const KUBERNETES: Platform = Platform {
     scenario: "cp-chart",
     target: "--statefulset cp-kafka",
-    client: "kubectl exec -i clients --",
-    brokers: &[
-        "cp-kafka-0.cp-kafka-headless:9092",
-        "cp-kafka-1.cp-kafka-headless:9092",
-    ],
-    restart: "kubectl scale statefulset cp-kafka --replicas 0 && \
-              kubectl wait --for delete --timeout 5m pod -l app=cp-kafka && \
-              kubectl scale statefulset cp-kafka --replicas 2 && kubectl rollout status statefulset cp-kafka",
+    stop_one: "kubectl scale statefulset cp-kafka --replicas 1 && kubectl wait --for delete --timeout 5m pod cp-kafka-1",
+    stop_all: "kubectl scale statefulset cp-kafka --replicas 0 && kubectl wait --for delete --timeout 5m pod cp-kafka-0",
+    start_all: "kubectl scale statefulset cp-kafka --replicas 2",
 };
 
 /// A running scenario, which is removed when it is dropped.
@@ -70,29 +65,38 @@ impl Scenario {
         ready.context("the scenario did not start; see the error above")??;
         Ok(scenario)
     }
+
+    fn shell(&self, script: &str) -> anyhow::Result<()> {
+        run(host(&self.dir, "run sh -c").arg(script))
+    }
 }
 
 impl Cluster for Scenario {
-    fn target(&self) -> anyhow::Result<String> {
-        Ok(self.platform.target.to_owned())
+    fn arguments(&self) -> anyhow::Result<[String; 2]> {
+        let plan = format!("plan {} --method offline --output plan", self.platform.target);
+        Ok([plan, String::new()])
     }
 
     fn kraft_bridge(&self, arguments: &str) -> Command {
         let mut command = host(&self.dir, "restricted");
-        command.arg(KRAFT_BRIDGE).args(arguments.split(' '));
+        command.arg(KRAFT_BRIDGE).args(arguments.split_whitespace());
         command
     }
 
-    fn client(&self) -> (Command, Vec<String>) {
-        let brokers = self.platform.brokers.iter().map(ToString::to_string);
-        (
-            host(&self.dir, &format!("run {} bash", self.platform.client)),
-            brokers.collect(),
-        )
+    fn producer(&self) -> anyhow::Result<Command> {
+        Ok(host(&self.dir, "client traffic benchmark send"))
     }
 
-    fn restart(&self) -> anyhow::Result<()> {
-        run(host(&self.dir, "run sh -c").arg(self.platform.restart))
+    fn stop_one(&self) -> anyhow::Result<()> {
+        self.shell(self.platform.stop_one)
+    }
+
+    fn stop_all(&self) -> anyhow::Result<()> {
+        self.shell(self.platform.stop_all)
+    }
+
+    fn start_all(&self) -> anyhow::Result<()> {
+        self.shell(self.platform.start_all)
     }
 }
 

@@ -1,32 +1,34 @@
-//! Measures the time without a serving broker in an offline `apply --yes`, relative to a plain stop and start of the
-//! same brokers by the same means. It needs root, and the packages of `./test soak`.
+//! Measures the longest wait of an `acks=all` producer in an offline `apply --yes`, relative to one shutdown and one
+//! start by the same means. Except for `hook`, it needs root, and the packages of `./test soak`.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 mod containers;
+mod hooked;
 mod hosts;
 
-use std::fs::{self, File};
 use std::num::NonZeroUsize;
-use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use clap::{Parser, ValueEnum};
 use itertools::Itertools;
-use kraft_bridge_harness::wait_for;
+use kraft_bridge_harness::hooked::Clients;
+use kraft_bridge_harness::{Process, timed};
 
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
-const PROBE: &str = include_str!("probe.sh");
+const TIMEOUT: Duration = Duration::from_mins(5);
 /// The baseline is the median of this many restarts.
 const RESTARTS: usize = 3;
+/// The number of sends after a restart, in which the brokers settle.
+const SETTLING_SENDS: usize = 20;
 
 /// Measure the downtime of an offline migration
 #[derive(Parser)]
 struct Options {
     /// Executors to measure
-    #[arg(default_values = ["ssh", "ansible", "compose", "kubernetes"])]
+    #[arg(default_values = ["hook", "ssh", "ansible", "compose", "kubernetes"])]
     executors: Vec<Executor>,
     /// Runs per executor, each on a new cluster
     #[arg(long, default_value = "1")]
@@ -38,6 +40,7 @@ struct Options {
 
 #[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
 enum Executor {
+    Hook,
     Ssh,
     Ansible,
     Compose,
@@ -46,81 +49,112 @@ enum Executor {
 
 /// A running cluster in ZooKeeper mode.
 trait Cluster {
-    /// Returns the arguments of `plan` that name the cluster.
-    fn target(&self) -> anyhow::Result<String>;
+    /// Returns the arguments of `plan` for an offline migration, and those of `apply` that name the executor.
+    fn arguments(&self) -> anyhow::Result<[String; 2]>;
     fn kraft_bridge(&self, arguments: &str) -> Command;
-    /// Returns a command that runs `bash` in the brokers' network, and the brokers' addresses.
-    fn client(&self) -> (Command, Vec<String>);
-    /// Stops all brokers, and then starts them.
-    fn restart(&self) -> anyhow::Result<()>;
+    /// Returns a command that runs the producer of `Traffic.java`.
+    fn producer(&self) -> anyhow::Result<Command>;
+    /// Stops one broker, and waits for its exit.
+    fn stop_one(&self) -> anyhow::Result<()>;
+    fn stop_all(&self) -> anyhow::Result<()>;
+    /// Starts all brokers. It need not wait for them.
+    fn start_all(&self) -> anyhow::Result<()>;
 }
+
+/// A producer that sends a record to each partition, and waits until all of them are acknowledged.
+struct Producer(Process);
 
 fn main() -> anyhow::Result<()> {
     let options = Options::parse();
-    println!("| executor | plain restart | `apply` | ratio |\n|---|--:|--:|--:|");
+    println!("| executor | one shutdown and one start | `apply` | ratio |\n|---|--:|--:|--:|");
     for (&executor, _) in options.executors.iter().cartesian_product(0..options.runs.get()) {
         // Use a real disk: /tmp may be a tmpfs.
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
         let cluster: Box<dyn Cluster> = match executor {
+            Executor::Hook => Box::new(hooked::start(dir.path())?),
             Executor::Ssh | Executor::Ansible => Box::new(hosts::Hosts::start(dir.path(), executor)?),
-            _ => Box::new(containers::Scenario::start(dir.path(), executor)?),
+            Executor::Compose | Executor::Kubernetes => {
+                Box::new(containers::Scenario::start(dir.path(), executor)?)
+            }
         };
-        let measure = |outage: &dyn Fn() -> anyhow::Result<()>| longest_gap(&*cluster, dir.path(), outage);
+        let log = dir.path().join("producer.out");
+        let mut producer = Producer(Process::start("producer", cluster.producer()?, &log)?);
         let restarts: Vec<_> = (0..RESTARTS)
-            .map(|_| measure(&|| cluster.restart()))
+            .map(|_| restart(&*cluster, &mut producer))
             .try_collect()?;
         let baseline = restarts
             .into_iter()
             .sorted()
             .nth(RESTARTS / 2)
             .context("there was no restart")?;
-        run(&mut cluster.kraft_bridge(&format!(
-            "plan {} --method offline --output plan",
-            cluster.target()?
-        )))?;
-        let apply = measure(&|| run(&mut cluster.kraft_bridge("apply plan --yes --watch 1s --interval 0s")))?;
+        let wait = migrate(&*cluster, &mut producer)?;
         println!(
-            "| {executor:?} | {baseline:.1?} | {apply:.1?} | {:.2} |",
-            apply.div_duration_f64(baseline)
+            "| {executor:?} | {baseline:.1?} | {wait:.1?} | {:.2} |",
+            wait.div_duration_f64(baseline)
         );
     }
     Ok(())
 }
 
-/// Returns the longest time in which no broker responded. All of them respond before and after `outage`.
-fn longest_gap(
-    cluster: &dyn Cluster,
-    dir: &Path,
-    outage: &dyn Fn() -> anyhow::Result<()>,
-) -> anyhow::Result<Duration> {
-    let ((mut bash, brokers), log) = (cluster.client(), dir.join("responses"));
-    bash.args(["-c", PROBE, "probe"]).args(&brokers);
-    let mut probe = bash.stdin(Stdio::piped()).stdout(File::create(&log)?).spawn()?;
-    let wait_for_all = || {
-        let start = fs::read(&log)?.len();
-        wait_for(Duration::from_mins(5), || {
-            let text = fs::read_to_string(&log).map_err(|error| error.to_string())?;
-            let silent = brokers
-                .iter()
-                .find(|broker| text[start..].matches(*broker).count() < 20);
-            silent.map_or(Ok(()), |broker| Err(format!("{broker} does not respond")))
-        })
-    };
-    let result = wait_for_all()
-        .and_then(|()| outage())
-        .and_then(|()| wait_for_all());
-    probe.wait()?;
-    let text = result.and_then(|()| Ok(fs::read_to_string(&log)?))?;
-    let times = text
-        .lines()
-        .filter_map(|line| line.split_once(' ')?.1.parse().ok())
-        .map(Duration::from_secs_f64);
-    times
-        .sorted()
-        .tuple_windows()
-        .map(|(earlier, later)| later - earlier)
+/// Returns the duration of one shutdown, plus the time from the start of all brokers until they accept writes. It omits
+/// the other shutdowns, because the last broker retries its own for several seconds.
+fn restart(cluster: &dyn Cluster, producer: &mut Producer) -> anyhow::Result<Duration> {
+    producer.wait_for_sends(SETTLING_SENDS)?;
+    let (stopped, shutdown) = timed(|| cluster.stop_one());
+    stopped.and_then(|()| cluster.stop_all())?;
+    let sent = producer.waits()?.len();
+    let (started, start) = timed(|| cluster.start_all().and_then(|()| producer.wait_beyond(sent)));
+    started.map(|()| shutdown + start)
+}
+
+/// Returns the longest wait of the producer during the migration, including any hand-over.
+fn migrate(cluster: &dyn Cluster, producer: &mut Producer) -> anyhow::Result<Duration> {
+    let [plan, executor] = cluster.arguments()?;
+    producer.wait_for_sends(SETTLING_SENDS)?;
+    run(&mut cluster.kraft_bridge(&plan))?;
+    let sent = producer.waits()?.len();
+    run(&mut cluster.kraft_bridge(&format!("apply plan --yes --watch 1s --interval 0s {executor}")))?;
+    producer.wait_for_sends(1)?;
+    producer
+        .waits()?
+        .into_iter()
+        .skip(sent)
         .max()
-        .context("the probe printed no time")
+        .context("no send was acknowledged")
+}
+
+impl Producer {
+    /// Returns the command for the clients of a cluster that the harness has started.
+    fn command(clients: &Clients) -> anyhow::Result<Command> {
+        let mut command = clients.traffic("benchmark")?.0;
+        command.env("JAVA_TOOL_OPTIONS", "-Dwriters=send");
+        Ok(command)
+    }
+
+    /// Returns the duration of each send so far.
+    fn waits(&self) -> anyhow::Result<Vec<Duration>> {
+        Ok(waits(&self.0.output()?).collect())
+    }
+
+    fn wait_for_sends(&mut self, count: usize) -> anyhow::Result<()> {
+        self.wait_beyond(self.waits()?.len() + count - 1)
+    }
+
+    /// Waits until more than `count` sends are acknowledged.
+    fn wait_beyond(&mut self, count: usize) -> anyhow::Result<()> {
+        self.0
+            .wait_until(TIMEOUT, |output| Ok(waits(output).count() > count))
+    }
+}
+
+fn waits(output: &str) -> impl Iterator<Item = Duration> {
+    let millis = |line: &str| {
+        line.strip_prefix("ok send after ")?
+            .strip_suffix(" ms")?
+            .parse()
+            .ok()
+    };
+    output.lines().filter_map(millis).map(Duration::from_millis)
 }
 
 /// Runs a command, with its output on stderr.

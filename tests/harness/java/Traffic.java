@@ -39,7 +39,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * Runs an idempotent producer, a transactional producer, a consumer group and an admin client:
  * {@code Traffic CLIENT_PROPERTIES TOPIC NAME STOP_FILE}. Each run on a cluster needs its own NAME.
  *
- * Prints {@code ok send}, {@code ok transaction} or {@code ok change} for each acknowledgement. Once STOP_FILE exists, it
+ * Prints {@code ok send after N ms}, {@code ok transaction} or {@code ok change} for each acknowledgement. Once STOP_FILE exists, it
  * checks that nothing acknowledged is lost, and that no record is duplicated or visible after an abort.
  *
  * Exits with 1 as soon as a send, a transaction, a poll or a check fails. Admin requests may fail, as they do whenever
@@ -190,8 +190,9 @@ public class Traffic {
     private void produce() throws Exception {
         try (var producer = producer(Map.of("acks", "all", "enable.idempotence", "true"))) {
             for (int round = 1; !Files.exists(stopFile); round++) {
+                long start = System.nanoTime();
                 written.addAll(send(producer, "plain " + round));
-                System.out.println("ok send");
+                System.out.println("ok send after " + Duration.ofNanos(System.nanoTime() - start).toMillis() + " ms");
                 Thread.sleep(SEND_PAUSE_MILLIS);
             }
         }

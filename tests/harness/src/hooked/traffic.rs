@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::{Busy, HookedCluster};
+use super::{Busy, Clients, HookedCluster};
 use crate::process::{Process, tail};
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
@@ -25,6 +26,22 @@ pub struct Traffic {
     stop_file: PathBuf,
 }
 
+impl Clients {
+    /// Returns the command that runs the clients of [`Traffic`], and the file whose creation stops them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if Kafka's clients cannot be installed.
+    pub fn traffic(&self, name: &str) -> anyhow::Result<(Command, PathBuf)> {
+        let (client, stop_file) = (self.file("broker"), self.dir.join(format!("{name}.stop")));
+        let arguments = format!("{} events {name} {}", client.display(), stop_file.display());
+        Ok((
+            Tools::new(WITNESS)?.command(&Call::new(Tool::Traffic, &arguments)),
+            stop_file,
+        ))
+    }
+}
+
 impl Traffic {
     /// Starts the clients as a super user on the TLS listener, with output in `NAME.out`, and waits for their
     /// progress. Each run on a cluster needs its own name.
@@ -34,10 +51,7 @@ impl Traffic {
     /// Fails if the JVM cannot be started, or as [`Traffic::wait_for_progress`] does.
     pub fn start(cluster: &HookedCluster, name: &str) -> anyhow::Result<Traffic> {
         let background = Busy::start_light(&cluster.clients)?;
-        let stop_file = cluster.dir.join(format!("{name}.stop"));
-        let client = cluster.clients.file("broker");
-        let arguments = format!("{} events {name} {}", client.display(), stop_file.display());
-        let command = Tools::new(WITNESS)?.command(&Call::new(Tool::Traffic, &arguments));
+        let (command, stop_file) = cluster.clients.traffic(name)?;
         let process = Process::start(name, command, &stop_file.with_extension("out"))?;
         let mut traffic = Traffic {
             process,
