@@ -9,7 +9,7 @@ use kraft_bridge_protocol::text::{short_list, span};
 use super::signal::{Signal, Trial};
 use super::{Extent, RECOVERY_MS, Subject, Tracker};
 
-/// The longest gap of a client that the last check waits for although it has worked: a default commit interval.
+/// The longest gap of a frequent client: a default commit interval.
 const FREQUENT_MS: i64 = 7_000;
 /// The number of topics that the restarted brokers must serve for each one whose silence counts as a coincidence.
 const SERVED_PER_SILENT: usize = 3;
@@ -80,9 +80,9 @@ impl Client<'_> {
         })
     }
 
-    /// Returns true if a check that has lasted for `check_ms` needs more samples. It waits for no signal whose limit
-    /// exceeds `limit_ms`, unless only the search of its log remains.
-    pub(super) fn is_pending(&self, extent: Extent, check_ms: i64, limit_ms: i64) -> bool {
+    /// Returns true if the current check of the `tracker` needs more samples. It waits for no signal whose limit exceeds
+    /// `limit_ms`, unless only the search of its log remains.
+    pub(super) fn is_pending(&self, extent: Extent, tracker: &Tracker, limit_ms: i64) -> bool {
         if self.is_between_bursts || self.stop().is_some() {
             return false;
         }
@@ -90,15 +90,20 @@ impl Client<'_> {
             .suspects()
             .map(|it| it.1)
             .filter(|it| it.limit_ms() <= limit_ms || it.has_stopped());
-        let is_loading =
-            check_ms < RECOVERY_MS && !self.is_proven() && self.is(|it| it.is_steady && !it.recent.is_read);
+        let is_loading = tracker.run.check_ms < RECOVERY_MS
+            && !self.is_proven()
+            && self.is(|it| it.is_steady && !it.recent.is_read);
         let is_due = |it: &Signal| {
             it.is_expected()
                 && it.gap_ms <= FREQUENT_MS
                 && !(it.recent.has_moved || it.has_bursts() || it.is_overdue())
         };
+        // No gap is shorter than the distance of two samples, which is long on a large cluster.
+        let is_frequent =
+            |it: &Signal| it.gap_ms <= FREQUENT_MS.max(2 * tracker.interval_ms) && !it.has_bursts();
         match extent {
             Extent::Overdue => suspects.any(Signal::is_overdue),
+            Extent::Frequent => is_loading || suspects.any(|it| is_frequent(it) || it.is_overdue()),
             Extent::Exposed => is_loading || suspects.any(|it| !it.has_bursts() || it.is_overdue()),
             Extent::Final => is_loading || suspects.next().is_some() || self.is(is_due),
         }

@@ -113,7 +113,7 @@ impl Tracker {
         }
         let is_doubtful = |it: &Signal| match extent {
             Extent::Final => it.is_expected() && !it.recent.has_moved,
-            Extent::Overdue | Extent::Exposed => it.is_late(),
+            Extent::Overdue | Extent::Frequent | Extent::Exposed => it.is_late(),
         };
         let is_last = extent == Extent::Final && self.stage != Some(Stage::Rollback);
         let limit_ms = if is_last { LIMIT_MS } else { BRIEF_LIMIT_MS };
@@ -128,8 +128,7 @@ impl Tracker {
             }
         }
         let awaited = clients.iter().filter(|it| {
-            (extent == Extent::Final || !it.is_accepted(accepted))
-                && it.is_pending(extent, self.run.check_ms, limit_ms)
+            (extent == Extent::Final || !it.is_accepted(accepted)) && it.is_pending(extent, self, limit_ms)
         });
         let is_decided = self.has_stopped_clients(accepted) || self.run.check_ms >= limit_ms + RECOVERY_MS;
         names(awaited)

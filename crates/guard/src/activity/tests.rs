@@ -20,6 +20,8 @@ struct Cluster {
     outage: std::ops::Range<i64>,
     /// The second from which the searches of the logs succeed.
     searchable_from: i64,
+    /// The number of seconds without a sample after each one.
+    skipped_seconds: i64,
     accepted: Vec<Acceptance>,
     tracker: Tracker,
     now: i64,
@@ -42,10 +44,14 @@ impl Cluster {
     }
 
     /// Records for a minute, and restarts broker 0.
-    fn start(mut self) -> Cluster {
-        self.now = CHANGE - 60;
+    fn start(self) -> Cluster {
+        self.start_after(60)
+    }
+
+    fn start_after(mut self, seconds: i64) -> Cluster {
+        self.now = CHANGE - seconds;
         self.tracker.begin_recording();
-        self.run(58);
+        self.run(seconds - 2);
         self.tracker.mark_steady();
         self.restart(0);
         self.run(2);
@@ -65,7 +71,8 @@ impl Cluster {
     }
 
     fn run(&mut self, seconds: i64) {
-        for _ in 0..seconds {
+        let end = self.now + seconds;
+        while self.now < end {
             let request = self.tracker.request();
             self.tracker.add(&request, self.sample(&request));
             let histories = self
@@ -74,7 +81,7 @@ impl Cluster {
                 .filter(|_| self.now >= self.searchable_from)
                 .map(|it| (it.clone(), self.history(it)));
             self.tracker.explain(histories.collect());
-            self.now += 1;
+            self.now += 1 + self.skipped_seconds;
         }
     }
 
@@ -193,7 +200,7 @@ fn rejected_client_is_found_at_the_first_broker() {
             Code::GroupStopped,
         ),
     ] {
-        assert_eq!(cluster.start().check(Extent::Exposed), (vec![code], 61));
+        assert_eq!(cluster.start().check(Extent::Frequent), (vec![code], 61));
     }
 }
 
@@ -334,6 +341,22 @@ fn failing_searches_hide_no_stop() {
     let mut cluster = Cluster::new(stopped).start();
     cluster.searchable_from = i64::MAX;
     assert_eq!(cluster.check(Extent::Exposed), (vec![Code::PartitionStopped], 91));
+}
+
+#[test]
+fn slow_topic_is_awaited_only_after_the_last_restart() {
+    let mut cluster = Cluster::new(|t| steady(t.min(CHANGE - 1) / 9)).start_after(600);
+    assert_eq!(cluster.check(Extent::Frequent), (vec![], 2));
+    assert_eq!(cluster.check(Extent::Exposed).0, [Code::PartitionStopped]);
+}
+
+#[test]
+fn rare_samples_hide_no_stop_at_the_first_broker() {
+    let mut cluster = Cluster::new(|t| steady(t.min(CHANGE + 5)));
+    cluster.skipped_seconds = 9;
+    cluster = cluster.start_after(600);
+    cluster.skipped_seconds = 0;
+    assert_eq!(cluster.check(Extent::Frequent).0, [Code::PartitionStopped]);
 }
 
 #[test]

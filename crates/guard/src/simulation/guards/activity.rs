@@ -104,7 +104,7 @@ fn pattern(driver: &Driver) -> String {
     effects
         .filter_map(|effect| match effect {
             Effect::Execute(Action::Stop(_)) => Some('s'),
-            Effect::Check(Check::Activity(Extent::Exposed)) => Some('c'),
+            Effect::Check(Check::Activity(Extent::Frequent | Extent::Exposed)) => Some('c'),
             Effect::Check(Check::Activity(_)) => Some('o'),
             Effect::Execute(Action::Cluster(Operation::CheckActivity)) => Some('C'),
             _ => None,

@@ -43,7 +43,9 @@ pub(in crate::sequencer) struct RunFacts {
 pub enum Extent {
     /// Between two restarts: those that already seem to have stopped.
     Overdue,
-    /// After the first restart, and before a pause: those that a restarted broker has taken over.
+    /// After the first restart: the frequent ones that a restarted broker has taken over.
+    Frequent,
+    /// Before a pause, and after a last restart that no step checks: all that a restarted broker has taken over.
     Exposed,
     /// After the last restart: also slower ones, and the frequent ones that have worked before.
     Final,
@@ -287,12 +289,15 @@ impl Point<'_> {
     }
 
     pub(super) fn exposed_clients(&self) -> Extent {
-        Extent::Exposed
+        match self.awaited_clients() {
+            Extent::Overdue => Extent::Frequent,
+            wider => wider,
+        }
     }
 
     pub(super) fn awaited_clients(&self) -> Extent {
-        let pauses_next = self.situation.pacer.restarts_left() == 0;
-        if pauses_next {
+        let is_last = |point: Checkpoint| point.restarted == self.all_brokers().len();
+        if self.situation.pacer.restarts_left() == 0 || self.situation.checkpoint().is_some_and(is_last) {
             Extent::Exposed
         } else {
             Extent::Overdue

@@ -100,9 +100,9 @@ schedule! {
     /// The brokers have the records that they had before their stops, and serve them like their peers. The run then restores lost log start offsets and leaderships.
     InSync:          check Replicas(ready_brokers: Vec<NodeId>),         Node,    NextStart,    has_awaited_replicas;
 
-    /// In a migration, after the first restart of a rolling restart: the clients that the broker has taken over are still active.
+    /// In a migration, after the first restart of a rolling restart: the frequent clients that the broker has taken over are still active.
     BetweenRestarts: check Activity(exposed_clients: Extent),            Cluster, NextRoll,     is_checkpoint;
-    /// After the other restarts, and after the interval: no client has stopped.
+    /// After the other restarts, and after the interval: no client has stopped. After the last one, it also waits for slower clients.
     BetweenRestarts: again Activity(awaited_clients),                    Cluster, NextRestart,  is_checkpoint;
 
     /// After an outage, once all replicas are in sync: the brokers have the records that they had before it.
