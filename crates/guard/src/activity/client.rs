@@ -109,6 +109,17 @@ impl Client<'_> {
         }
     }
 
+    /// Returns the warning if the client is between bursts.
+    pub(super) fn pause(&self) -> Option<Finding> {
+        let problem = format!(
+            "{} received no records on a restarted broker, but may be between two bursts",
+            self.name()
+        );
+        let subject = self.signals[0].0;
+        self.is_between_bursts
+            .then(|| Code::ClientSilent.at_key(subject.noun(), subject.name(), problem))
+    }
+
     /// Returns the blocker if the client has stopped where a restarted broker took over.
     pub(super) fn stop(&self) -> Option<Finding> {
         let has_stopped = |it: &Signal| it.has_stopped() && !(self.is_topic() && it.awaits_search());

@@ -141,7 +141,7 @@ impl Tracker {
         count_blockers(&self.stops(accepted)) > 0
     }
 
-    /// Returns the clients that have stopped, with the acceptances applied.
+    /// Returns the clients that have stopped or may be between bursts, with the acceptances applied.
     pub fn stops(&self, accepted: &[Acceptance]) -> Vec<Finding> {
         let clients = self.clients();
         let [topics, groups] =
@@ -150,7 +150,7 @@ impl Tracker {
             .iter()
             .filter(|it| if it.is_topic() { &topics } else { &groups }.is_none());
         let mut findings = single
-            .filter_map(Client::stop)
+            .filter_map(|it| it.stop().or_else(|| it.pause()))
             .unique_by(|it| it.path.clone())
             .collect_vec();
         findings.extend(topics.into_iter().chain(groups));
@@ -171,19 +171,13 @@ impl Tracker {
                 .then(|| format!("no client was active in the {recorded} before the restarts")),
         };
         findings.extend(gap.map(|gap| Code::ActivityNotChecked.at_key(CLIENTS, "recording", gap)));
-        rest.retain(|it| it.is(|_| true) && it.stop().is_none());
+        rest.retain(|it| it.is(|_| true) && it.stop().is_none() && !it.is_between_bursts);
         let mut report = |code: Code, key, applies: fn(&Client<'_>) -> bool, problem: &str| {
             let clients = rest.extract_if(.., |it| applies(it)).collect_vec();
             findings.extend(
                 names(clients.iter()).map(|names| code.at_key(CLIENTS, key, format!("{names} {problem}"))),
             );
         };
-        report(
-            Code::ClientSilent,
-            "bursts",
-            |it| it.is_between_bursts,
-            "received no records on a restarted broker, but may be between two bursts",
-        );
         report(
             Code::ClientSilent,
             "silent",

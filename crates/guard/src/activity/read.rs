@@ -9,7 +9,7 @@ use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_log_dir::OFFSETS_TOPIC;
 use kraft_bridge_network::clock::{Clock, wall};
 use kraft_bridge_protocol::rpc::LATEST_TIMESTAMP;
-use kraft_bridge_protocol::{NodeId, PartitionId};
+use kraft_bridge_protocol::{NodeId, PartitionId, Timestamp};
 
 use super::{History, Sample, SampleRequest, Subject};
 use crate::data::DataChecker;
@@ -86,13 +86,15 @@ impl Sampler {
                 break;
             }
         }
+        // A record from a producer with a wrong clock would look like the end of a pause.
+        let is_past = |time: &&Timestamp| (0..=wall().0).contains(&time.0);
         for time in History::times(wall()) {
             let found = fetcher.in_batches(leaders.iter().copied(), |fetcher, broker, keys| {
                 fetcher.search(broker, keys, time, READ_UNCOMMITTED, |found| found.timestamp)
             });
             searches.retain_mut(|(_, own, history)| {
                 let mut results = own.iter().map(|(_, key)| get(&found, key));
-                if let Some(&first) = results.clone().flatten().filter(|it| it.0 >= 0).min() {
+                if let Some(&first) = results.clone().flatten().filter(is_past).min() {
                     history.add(time, first);
                 }
                 // Old message formats cannot be searched, so their logs show no pause.

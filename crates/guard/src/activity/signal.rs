@@ -44,11 +44,12 @@ pub(super) struct Signal {
     moves: i64,
     /// The longest gap that has ended.
     pub(super) gap_ms: i64,
-    /// The longest pause in its log; `None` if that was not searched.
+    /// The longest pause in its log; `None` if this run has not searched it.
+    #[serde(skip)]
     pub(super) pause_ms: Option<i64>,
-    /// The time from its last pause between bursts, or else from its first record, to its last move; `None` until a
-    /// search of its log has found a record.
-    uninterrupted_ms: Option<i64>,
+    /// The time for which it had moved without a pause between bursts, at its last move.
+    #[serde(default)]
+    uninterrupted_ms: i64,
     /// True if it moved regularly before the restarts.
     pub(super) is_steady: bool,
     pub(super) trial: Trial,
@@ -97,14 +98,11 @@ impl Signal {
             let is_restart = recent.was_interrupted && recent.silence_ms < RECOVERY_MS;
             self.gap_ms = self.gap_ms.max(if is_restart { 0 } else { recent.silence_ms });
             recent.gaps_ms = [recent.gaps_ms[1], (self.moves > 0).then_some(recent.silence_ms)];
-            if let Some(time_ms) = &mut self.uninterrupted_ms {
-                let is_new_burst = recent.silence_ms >= burst_pause_ms && !is_restart;
-                *time_ms = if is_new_burst {
-                    0
-                } else {
-                    time_ms.saturating_add(recent.silence_ms)
-                };
-            }
+            self.uninterrupted_ms = if recent.silence_ms >= burst_pause_ms && !is_restart {
+                0
+            } else {
+                self.uninterrupted_ms.saturating_add(recent.silence_ms)
+            };
             self.moves += 1;
             (recent.has_moved, recent.was_interrupted) = (true, false);
         }
@@ -118,7 +116,11 @@ impl Signal {
     /// Adds the search of its log.
     pub(super) fn explain(&mut self, history: &History) {
         self.pause_ms = Some(history.longest_pause_ms());
-        self.uninterrupted_ms = history.uninterrupted_ms(self.burst_pause_ms());
+        // A log that cannot be searched shows no burst, and one with a short retention lacks the earlier records.
+        let logged_ms = history
+            .uninterrupted_ms(self.burst_pause_ms())
+            .unwrap_or(ESTABLISHED_MS);
+        self.uninterrupted_ms = self.uninterrupted_ms.max(logged_ms);
     }
 
     pub(super) fn end_silence(&mut self) {
@@ -206,12 +208,13 @@ impl Signal {
         self.pause_ms > Some(self.longest_random_gap_ms())
     }
 
-    /// Returns true if it is silent after so short an activity that this may have been a burst.
+    /// Returns true if it is silent after so short an activity that this may have been a burst, and the next one is not
+    /// long overdue.
     pub(super) fn may_have_ended_burst(&self) -> bool {
-        self.is_late()
-            && self
-                .uninterrupted_ms
-                .is_some_and(|time_ms| time_ms < ESTABLISHED_MS)
+        let is_plausible = |pause_ms| {
+            pause_ms < self.burst_pause_ms() || self.recent.silence_ms < self.limit_ms().max(ESTABLISHED_MS)
+        };
+        self.is_late() && self.uninterrupted_ms < ESTABLISHED_MS && self.pause_ms.is_some_and(is_plausible)
     }
 
     /// Returns the silence after which it has stopped.

@@ -20,6 +20,8 @@ struct Cluster {
     outage: std::ops::Range<i64>,
     /// The second from which the searches of the logs succeed.
     searchable_from: i64,
+    /// The second of the oldest record in the logs.
+    log_start: i64,
     /// The number of seconds without a sample after each one.
     skipped_seconds: i64,
     accepted: Vec<Acceptance>,
@@ -114,7 +116,9 @@ impl Cluster {
             &self.topics[subject.name().parse::<usize>().unwrap()],
         );
         for time in History::times(Timestamp(self.now * 1000)) {
-            if let Some(found) = ((time.0 / 1000).max(1)..self.now).find(|&t| ends(t) != ends(t - 1)) {
+            if let Some(found) =
+                ((time.0 / 1000).max(self.log_start).max(1)..self.now).find(|&t| ends(t) != ends(t - 1))
+            {
                 history.add(time, Timestamp(found * 1000));
             }
         }
@@ -282,14 +286,23 @@ fn end_of_a_burst_in_a_few_topics_is_a_warning_without_a_wait() {
     let after_one_pause = |t: i64| stopped(t.min(CHANGE - 400) + since(120, t) - (CHANGE - 120));
     let second = move |t: i64| after_one_pause(t.min(CHANGE));
     for mut cluster in [among(3, first), among(3, second), among(3, bursts)] {
-        assert_eq!(cluster.check(Extent::Exposed).0, []);
+        assert_eq!(cluster.check(Extent::Frequent).0, [Code::ClientSilent]);
         assert_eq!(cluster.finish(), [Code::ClientSilent, Code::ActivityChecked]);
         assert!(cluster.now <= CHANGE + 10, "{}", cluster.now - CHANGE);
 
         cluster.run(100);
         cluster.resume();
-        assert_eq!(cluster.check(Extent::Final).0, []);
+        assert!(!cluster.check(Extent::Final).0.contains(&Code::PartitionStopped));
     }
+}
+
+#[test]
+fn burst_that_is_long_overdue_is_a_blocker() {
+    let mut cluster = among(3, |t| bursts(t.min(CHANGE)));
+    cluster.run(500);
+    assert_eq!(cluster.check(Extent::Overdue).0, [Code::ClientSilent]);
+    cluster.run(110);
+    assert_eq!(cluster.check(Extent::Overdue).0, [Code::PartitionStopped]);
 }
 
 #[test]
@@ -311,22 +324,13 @@ fn silence_with_evidence_against_the_brokers_is_a_blocker() {
 }
 
 #[test]
-fn activity_after_the_search_counts_as_evidence() {
-    // The short pause causes the only search.
-    let offsets = |t: i64| {
-        stopped(since(900, t) - (t - (CHANGE - 800)).clamp(0, 5)).map(|end| end.min(10 * (CHANGE - 5)))
-    };
-    let mut cluster = (0..3).fold(Cluster::new(offsets), |cluster, _| cluster.topic(steady));
-    cluster.now = CHANGE - 860;
-    cluster.tracker.begin_recording();
-    cluster.run(30);
-    cluster.tracker.mark_steady();
-    cluster.run(828);
-    cluster.restart(0);
-    cluster.run(2);
-    cluster.restart(1);
-
-    assert_eq!(cluster.check(Extent::Final).0, [Code::PartitionStopped]);
+fn samples_count_as_evidence_if_the_retention_is_short() {
+    let mut cluster = (0..3).fold(Cluster::new(stopped), |cluster, _| cluster.topic(steady));
+    cluster.log_start = CHANGE - 60;
+    assert_eq!(
+        cluster.start_after(900).check(Extent::Frequent).0,
+        [Code::PartitionStopped]
+    );
 }
 
 #[test]
