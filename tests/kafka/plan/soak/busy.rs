@@ -38,7 +38,17 @@ fn busy_cluster_migrates_online_in_one_run() {
     assert!(planned.lines().count() <= 40 + 4);
     // Nine steps always have a line. Those of the checks and waits depend on the speed of the machine.
     let is_timed = |line: &&str| line.starts_with('[') || line.contains("waiting: ");
-    assert!(output.lines().filter(|line| !is_timed(line)).count() <= 70 - 9);
+    // So does the number of topics whose burst ends during the run.
+    let mut is_in_warning = false;
+    let mut is_about_burst = |line: &str| {
+        let is_detail = line.starts_with("  ") && !line.starts_with("   ");
+        is_in_warning = line.contains("client-silent") || (is_in_warning && is_detail);
+        is_in_warning
+    };
+    let lines = output
+        .lines()
+        .filter(|line| !is_about_burst(line) && !is_timed(line));
+    assert!(lines.count() <= 70 - 9);
     let log = std::fs::read_to_string(migration.cluster.dir.join("plan/state/logs/runs.log")).unwrap();
     assert!(log.contains("Wait for dual write") && log.contains("done in"));
     assert!(migration.cluster.largest_leader_share().unwrap() <= 115);
