@@ -47,12 +47,17 @@ impl Tracker {
 }
 
 impl Client<'_> {
+    /// Returns one of its subjects. All have the same kind and name.
+    fn subject(&self) -> &Subject {
+        self.signals[0].0
+    }
+
     pub(super) fn is_topic(&self) -> bool {
-        matches!(self.signals[0].0, Subject::Produce(..))
+        matches!(self.subject(), Subject::Produce(..))
     }
 
     pub(super) fn name(&self) -> String {
-        format!("{} {}", self.signals[0].0.noun(), self.signals[0].0.name())
+        format!("{} {}", self.subject().noun(), self.subject().name())
     }
 
     /// Returns true if `predicate` holds for the whole topic, or for the group's commits in any topic.
@@ -67,7 +72,7 @@ impl Client<'_> {
     }
 
     pub(super) fn is_accepted(&self, accepted: &[Acceptance]) -> bool {
-        self.signals[0].0.is_accepted(accepted)
+        self.subject().is_accepted(accepted)
     }
 
     /// Returns the signals whose silence would be evidence against the restarted brokers.
@@ -115,7 +120,7 @@ impl Client<'_> {
             "{} received no records on a restarted broker, but may be between two bursts",
             self.name()
         );
-        let subject = self.signals[0].0;
+        let subject = self.subject();
         self.is_between_bursts
             .then(|| Code::ClientSilent.at_key(subject.noun(), subject.name(), problem))
     }

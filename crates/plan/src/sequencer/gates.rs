@@ -285,7 +285,8 @@ impl<'a> Situation<'a> {
         no_partitions(&names, |list| format!("no leader for {list}"))
     }
 
-    /// Opens if, in addition, those partitions have enough in-sync replicas for `acks=all`, or all that they can have.
+    /// Opens if every partition that had a leader before the outage has one again, and enough in-sync replicas for
+    /// `acks=all`, or all that it can have.
     pub(super) fn accept_writes(&self) -> Gate {
         self.have_leaders()?;
         let health = self.health()?;
