@@ -33,14 +33,17 @@ impl Tracker {
         }));
         let served = clients
             .iter()
-            .filter(|it| it.is_topic() && it.is_proven())
+            .filter(|client| client.is_topic() && client.is_proven())
             .count();
         // If only some partitions are silent, the producer is still running, which is evidence against their leaders.
-        let may_pause =
-            |it: &&mut Client<'_>| it.is(Signal::may_have_ended_burst) && it.suspects().next().is_some();
+        let may_pause = |client: &&mut Client<'_>| {
+            client.is(Signal::may_have_ended_burst) && client.suspects().next().is_some()
+        };
         let silent = clients.iter_mut().filter(may_pause).collect_vec();
         if silent.len() * SERVED_PER_SILENT <= served {
-            silent.into_iter().for_each(|it| it.is_between_bursts = true);
+            silent
+                .into_iter()
+                .for_each(|client| client.is_between_bursts = true);
         }
         clients
     }
@@ -78,7 +81,8 @@ impl Client<'_> {
     /// Returns the signals whose silence would be evidence against the restarted brokers.
     fn suspects(&self) -> impl Iterator<Item = &(&Subject, &Signal)> {
         // A sticky partitioner moves on to a partition that had no steady traffic (KIP-794).
-        let is_replaced = |signal| self.is_topic() && self.signals.iter().any(|it| it.1.has_replaced(signal));
+        let is_replaced =
+            |signal| self.is_topic() && self.signals.iter().any(|(_, other)| other.has_replaced(signal));
         let is_cleared = self.is_proven() || self.is_between_bursts;
         self.signals.iter().filter(move |(_, it)| {
             !is_cleared && matches!(it.trial, Trial::Suspect(_)) && it.is_expected() && !is_replaced(it)
@@ -97,18 +101,21 @@ impl Client<'_> {
             .filter(|it| it.limit_ms() <= limit_ms || it.has_stopped());
         let is_loading = tracker.run.check_ms < RECOVERY_MS
             && !self.is_proven()
-            && self.is(|it| it.is_steady && !it.recent.is_read);
+            && self.is(|signal| signal.is_steady && !signal.recent.is_read);
         let is_due = |it: &Signal| {
             it.is_expected()
                 && it.gap_ms <= FREQUENT_MS
                 && !(it.recent.has_moved || it.has_bursts() || it.is_overdue())
         };
         // No gap is shorter than the distance of two samples, which is long on a large cluster.
-        let is_frequent =
-            |it: &Signal| it.gap_ms <= FREQUENT_MS.max(2 * tracker.interval_ms) && !it.has_bursts();
+        let is_frequent = |signal: &Signal| {
+            signal.gap_ms <= FREQUENT_MS.max(2 * tracker.interval_ms) && !signal.has_bursts()
+        };
         match extent {
             Extent::Overdue => suspects.any(Signal::is_overdue),
-            Extent::Frequent => is_loading || suspects.any(|it| is_frequent(it) || it.is_overdue()),
+            Extent::Frequent => {
+                is_loading || suspects.any(|signal| is_frequent(signal) || signal.is_overdue())
+            }
             Extent::Exposed => is_loading || suspects.any(|it| !it.has_bursts() || it.is_overdue()),
             Extent::Final => is_loading || suspects.next().is_some() || self.is(is_due),
         }

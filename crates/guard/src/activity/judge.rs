@@ -127,8 +127,9 @@ impl Tracker {
                 return Some(doubt.problem);
             }
         }
-        let awaited = clients.iter().filter(|it| {
-            (extent == Extent::Final || !it.is_accepted(accepted)) && it.is_pending(extent, self, limit_ms)
+        let awaited = clients.iter().filter(|client| {
+            (extent == Extent::Final || !client.is_accepted(accepted))
+                && client.is_pending(extent, self, limit_ms)
         });
         let is_decided = self.has_stopped_clients(accepted) || self.run.check_ms >= limit_ms + RECOVERY_MS;
         names(awaited)
@@ -150,7 +151,7 @@ impl Tracker {
             .iter()
             .filter(|it| if it.is_topic() { &topics } else { &groups }.is_none());
         let mut findings = single
-            .filter_map(|it| it.stop().or_else(|| it.pause()))
+            .filter_map(|client| client.stop().or_else(|| client.pause()))
             .unique_by(|it| it.path.clone())
             .collect_vec();
         findings.extend(topics.into_iter().chain(groups));
@@ -171,7 +172,7 @@ impl Tracker {
                 .then(|| format!("no client was active in the {recorded} before the restarts")),
         };
         findings.extend(gap.map(|gap| Code::ActivityNotChecked.at_key(CLIENTS, "recording", gap)));
-        rest.retain(|it| it.is(|_| true) && it.stop().is_none() && !it.is_between_bursts);
+        rest.retain(|client| client.is(|_| true) && client.stop().is_none() && !client.is_between_bursts);
         let mut report = |code: Code, key, applies: fn(&Client<'_>) -> bool, problem: &str| {
             let clients = rest.extract_if(.., |it| applies(it)).collect_vec();
             findings.extend(
