@@ -56,7 +56,7 @@ pub use connect::open_sessions;
 pub use controller::EnsembleClient;
 pub use controller::{
     ControllerSession, Ensemble, FailureCause, LeadershipClaim, MultiOp, MultiOutcome, QuorumLeader,
-    ReadFailure, VersionedData, WriteError, WriteFailure, ZnodeConflict,
+    ReadFailure, STOP_CONTROLLER, StopClaim, VersionedData, WriteError, WriteFailure, ZnodeConflict,
 };
 #[cfg(feature = "live")]
 pub use health_reader::HealthReader;

@@ -12,7 +12,7 @@ use super::uri::EnsembleUri;
 pub const JUTE_MAXBUFFER: usize = 4 * 1024 * 1024;
 
 /// Kafka's default `zookeeper.session.timeout.ms`.
-const SESSION_TIMEOUT: Duration = Duration::from_secs(18);
+pub(super) const SESSION_TIMEOUT: Duration = Duration::from_secs(18);
 
 /// Everything needed to open a session.
 #[derive(Clone, Debug)]

@@ -158,31 +158,37 @@ impl ControllerZnodes {
     }
 
     fn take_over(&self, leader: QuorumLeader, now: Timestamp) -> Result<ClaimStep, WriteError> {
-        self.check_epoch(leader)?;
+        self.check_epoch(leader.epoch)?;
+        let mut step = self.replace_controller(znode(leader), now);
+        if let (true, Guard::Write(epoch)) = (mutant!(LowersControllerEpochs), &mut step.guard) {
+            epoch.value = leader.epoch.0;
+        }
+        Ok(step)
+    }
+
+    /// Returns the write that makes `holder` the controller, in the next controller epoch.
+    pub(super) fn replace_controller(&self, holder: ControllerZnode, now: Timestamp) -> ClaimStep {
         // Delete instead of overwrite: a broker's znode is ephemeral and would vanish with its session.
         let before =
             (self.controller.is_some() || self.has_empty_controller).then(|| ZnodeOp::delete(CONTROLLER));
-        let created = ZnodeOp::create(CONTROLLER, znode(leader).encode(now));
+        let created = ZnodeOp::create(CONTROLLER, holder.encode(now));
         // Increment it instead of using the quorum epoch: brokers reject a lower controller epoch.
         let mut controller_epoch = self.controller_epoch;
         controller_epoch.value += 1;
-        if mutant!(LowersControllerEpochs) {
-            controller_epoch.value = leader.epoch.0;
-        }
-        Ok(ClaimStep {
+        ClaimStep {
             guard: Guard::Write(controller_epoch),
             migration: None,
             txn: before.into_iter().chain([created]).collect(),
-        })
+        }
     }
 
-    /// Fails if a controller of the same or a later quorum epoch holds the claim.
-    fn check_epoch(&self, leader: QuorumLeader) -> Result<(), WriteError> {
+    /// Fails if a controller of quorum epoch `first` or later holds the claim.
+    pub(super) fn check_epoch(&self, first: Epoch) -> Result<(), WriteError> {
         match self.controller {
             Some(ControllerZnode {
                 node,
                 kraft_epoch: Some(epoch),
-            }) if epoch >= leader.epoch.0 => Err(WriteError::Superseded {
+            }) if epoch >= first.0 => Err(WriteError::Superseded {
                 node,
                 epoch: Epoch(epoch),
             }),
@@ -236,7 +242,7 @@ impl ControllerZnodes {
         delete_marker: bool,
     ) -> Result<Option<ClaimStep>, WriteError> {
         if !self.is_held_by(leader) {
-            self.check_epoch(leader)?;
+            self.check_epoch(leader.epoch)?;
         }
         let (mut txn, mut guard) = (ZkTransaction::new(), Guard::Check(self.controller_epoch.version));
         if self.controller.is_some_and(|holder| holder.kraft_epoch.is_some()) {

@@ -11,7 +11,7 @@ use super::ownership::{find_mismatch, identities};
 use super::separate::{send_each, supports_transactions};
 use crate::capture::CaptureError;
 use crate::zk::connect::ensemble_error;
-use crate::zk::options::ConnectOptions;
+use crate::zk::options::{ConnectOptions, SESSION_TIMEOUT};
 use crate::zk::session::{Session, await_response};
 use crate::znode::ZnodeOp;
 
@@ -24,6 +24,8 @@ pub struct EnsembleClient {
     set_acl: bool,
     /// False if the operations of a multi are sent as [separate](super::separate) requests.
     is_atomic: bool,
+    /// The mode of the znodes that it creates, except for notifications.
+    create_mode: CreateMode,
 }
 
 impl EnsembleClient {
@@ -39,6 +41,7 @@ impl EnsembleClient {
             session,
             set_acl,
             is_atomic: true,
+            create_mode: CreateMode::Persistent,
         })
     }
 
@@ -55,6 +58,23 @@ impl EnsembleClient {
         let is_atomic = supports_transactions(client.session.client()).await;
         client.is_atomic = is_atomic.map_err(|error| ensemble_error(&options, error.to_string()))?;
         Ok(client)
+    }
+
+    /// Like [`EnsembleClient::open`], but its znodes are deleted with its session.
+    ///
+    /// # Errors
+    ///
+    /// See [`EnsembleClient::open`].
+    pub async fn open_for_stop(
+        mut options: ConnectOptions,
+        set_acl: bool,
+    ) -> Result<EnsembleClient, CaptureError> {
+        // If this process is killed, the claim must outlast the brokers' retries, but not by much.
+        options.session_timeout = SESSION_TIMEOUT;
+        Ok(EnsembleClient {
+            create_mode: CreateMode::Ephemeral,
+            ..EnsembleClient::open(options, set_acl).await?
+        })
     }
 
     /// Creates the chroot and its ancestors, unless they exist.
@@ -95,7 +115,7 @@ impl EnsembleClient {
             MultiOp::Planned(operation) => &**operation,
         };
         let mode = match operation {
-            ZnodeOp::Create { .. } => CreateMode::Persistent,
+            ZnodeOp::Create { .. } => self.create_mode,
             ZnodeOp::Notify { .. } => CreateMode::PersistentSequential,
             ZnodeOp::Set { path, data } => return writer.add_set_data(path, data, None),
             ZnodeOp::Delete { path } => return writer.add_delete(path, None),

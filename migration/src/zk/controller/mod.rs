@@ -8,7 +8,8 @@
 //!
 //! Claiming leadership writes `/controller_epoch`, which invalidates all in-flight writes of earlier
 //! controllers. Every multi also writes `/migration`, whose version counts and orders the applied multis. All
-//! znodes are persistent, so a session can end at any time without losing anything.
+//! znodes are persistent, so a session can end at any time without losing anything. The claim in [`stop`] is the
+//! exception, and the only one in an offline migration.
 //!
 //! The decisions are pure: [`claim`] (who holds leadership, and the writes that claim it), [`packing`], and
 //! [`results`] (which multis were applied). Only [`multi`] sends writes, to a live or in-memory [`Ensemble`].
@@ -28,6 +29,7 @@ mod reading;
 mod results;
 #[cfg(feature = "live")]
 mod separate;
+mod stop;
 mod writer;
 
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch, Timestamp};
@@ -45,6 +47,7 @@ pub use self::error::{WriteError, ZnodeConflict};
 use self::multi::Multi;
 use self::packing::pack;
 use self::results::MultiResult;
+pub use self::stop::{STOP_CONTROLLER, StopClaim};
 use self::writer::HeldClaim;
 use crate::znode::ZkTransaction;
 
@@ -252,22 +255,18 @@ impl<E: Ensemble> ControllerSession<E> {
     /// deletions are not undone: read ZooKeeper again and continue.
     pub async fn remove(&mut self, txns: &[ZkTransaction]) -> Result<(), WriteError> {
         let guard = Guard::Check(self.read_znodes().await?.controller_epoch.version);
+        self.write_guarded(guard, txns).await
+    }
+
+    /// Writes the transactions in order, one request at a time, and without `/migration`.
+    async fn write_guarded(&self, guard: Guard, txns: &[ZkTransaction]) -> Result<(), WriteError> {
         for txns in pack(txns) {
             let multi = Multi {
                 guard,
                 migration: None,
                 txns,
             };
-            match multi.send(&self.ensemble).await {
-                MultiResult::Applied => {}
-                MultiResult::Failed(failure) | MultiResult::Rejected(failure) => {
-                    return Err(multi.error(failure));
-                }
-                MultiResult::Fenced | MultiResult::MigrationVersionMismatch => {
-                    return Err(WriteError::Fenced);
-                }
-                MultiResult::Lost(problem) => return Err(WriteError::OutcomeUnknown(problem)),
-            }
+            multi.send_once(&self.ensemble).await?;
         }
         Ok(())
     }

@@ -32,6 +32,16 @@ impl Multi<'_> {
         async move { classify(outcome.await, writes_marker) }
     }
 
+    /// Sends the multi, and fails unless it is known to be applied.
+    pub(super) async fn send_once(&self, ensemble: &impl Ensemble) -> Result<(), WriteError> {
+        match self.send(ensemble).await {
+            MultiResult::Applied => Ok(()),
+            MultiResult::Failed(failure) | MultiResult::Rejected(failure) => Err(self.error(failure)),
+            MultiResult::Fenced | MultiResult::MigrationVersionMismatch => Err(WriteError::Fenced),
+            MultiResult::Lost(problem) => Err(WriteError::OutcomeUnknown(problem)),
+        }
+    }
+
     fn writes(&self) -> Vec<MultiOp<'_>> {
         let any_version = mutant!(WritesAnyVersion).then_some(-1);
         let expected = |version| any_version.unwrap_or(version);
