@@ -29,6 +29,7 @@ mod record;
 mod remedy;
 mod replacements;
 mod revert;
+mod stop;
 mod summary;
 mod tasks;
 mod validation;
@@ -48,13 +49,13 @@ use kraft_bridge_observe::cluster::{Observer, missing_entry};
 use kraft_bridge_observe::journal::{Journal, open_for_append};
 use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Extent, Failure, Goal, Input, Launch, Next, Operation, Pace,
-    Position, Progress, Remedy, RevertOperation, Sequencer,
+    Position, Progress, Remedy, RevertOperation, Sequencer, Task,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_site::process::Supervisor;
-use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, Verb, ZookeeperUsers};
+use kraft_bridge_site::{Deliverables, ExecutorOptions, Service, Site, ZookeeperUsers};
 use kraft_bridge_terminal::{Output, plain_text};
 
 use self::console::Console;
@@ -457,9 +458,13 @@ impl<'a> Driver<'a> {
         if !action.is_check() {
             open_for_append(&self.plan.started())?;
         }
+        let mut next = Next::Continue;
         let result = match action {
-            Action::Stop(nodes) => self.stop(&nodes),
+            Action::Stop(nodes) => self.stop(&nodes).map(|stopped| next = stopped),
             Action::Start(launches) => self.start(&launches),
+            Action::Run(Task::Recheck, nodes) if self.plan.manifest.method == Method::Offline => self
+                .run_task(Task::Recheck, nodes)
+                .and_then(|()| self.check_crashed_brokers()),
             Action::Run(task, nodes) => self.run_task(task, nodes),
             Action::Cluster(Operation::CheckTransactions(point)) => return self.order_starts(point),
             Action::Cluster(Operation::CheckActivity) => return self.check(Check::Activity(Extent::Final)),
@@ -468,7 +473,7 @@ impl<'a> Driver<'a> {
                 restore(self.plan, &restoration).map(|found| self.console.note(&found))
             }
         };
-        Ok(match self.conclude(result.map(|()| Next::Continue))? {
+        Ok(match self.conclude(result.map(|()| next))? {
             Next::Retry(failure) if !self.console.findings.remedies.is_empty() => Next::Fail(failure),
             other => other,
         })
@@ -485,12 +490,6 @@ impl<'a> Driver<'a> {
         self.start_watched(launches)
     }
 
-    fn stop(&mut self, nodes: &[NodeId]) -> anyhow::Result<()> {
-        let running = self.position()?.running;
-        let launches: Vec<Launch> = nodes.iter().filter_map(|id| running.get(id).copied()).collect();
-        self.control(Verb::Stop, &launches)
-    }
-
     fn operate_in_revert(&mut self, operation: RevertOperation) -> anyhow::Result<()> {
         if operation == RevertOperation::Verify {
             let directory = Store::new(self.plan).revert_data();
@@ -505,10 +504,10 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {
+    fn prepare_to_control(&mut self) -> anyhow::Result<()> {
         self.restore_definitions()?;
         self.console.print_new_findings();
-        self.site.control(verb, &self.services(launches)?)
+        Ok(())
     }
 
     fn services(&self, launches: &[Launch]) -> anyhow::Result<Vec<Service<'a>>> {

@@ -68,7 +68,8 @@ impl Driver<'_> {
             ));
         }
         let called = wall();
-        self.control(Verb::Start, launches)?;
+        self.prepare_to_control()?;
+        self.site.control(Verb::Start, &self.services(launches)?)?;
         for (id, logs, hook_offset) in known {
             let start = Start {
                 executed: (called, wall()),

@@ -57,6 +57,7 @@ keys! {
     UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable";
     ZOOKEEPER_CONNECT = "zookeeper.connect";
     ZOOKEEPER_METADATA_MIGRATION_ENABLE = "zookeeper.metadata.migration.enable";
+    ZOOKEEPER_SET_ACL = "zookeeper.set.acl";
 }
 
 /// Returns the prefix of a listener's own keys.

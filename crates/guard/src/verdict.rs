@@ -121,7 +121,7 @@ impl Verdict {
 fn urgency(next: &Next) -> u8 {
     match next {
         Next::Continue => 0,
-        Next::Reorder(_) | Next::Restore(_) => 1,
+        Next::Reorder(_) | Next::Stopped(_) | Next::Restore(_) => 1,
         Next::Retry(_) | Next::Resync(_) | Next::Fail(_) => 2,
         Next::Pause => 3,
         Next::Halt(..) => 4,

@@ -173,7 +173,9 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
         Step::StopBrokers => format!(
             "**The outage begins.** Once all replicas are in sync, stop {brokers} together, or one at a time if a \
              partition allows unclean leader election. Wait until the ports are closed and `/brokers/ids` is empty. \
-             A broker that starts before its step invalidates the capture, so disable automatic restarts."
+             A broker that starts before its step invalidates the capture, so disable automatic restarts. \
+             Unless you stop them by hand, brokers from Kafka 2.7 on stop without a controller, and serve clients until \
+             they exit. That requires write access to ZooKeeper."
         ),
         Step::StopControllers => format!("Stop {controllers}."),
         Step::StartBrokers(setup) => format!(

@@ -9,6 +9,7 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{BrokerClient, runtime};
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::keys::ZOOKEEPER_SET_ACL;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::diff::Difference;
@@ -262,7 +263,7 @@ impl Zookeeper {
         );
         let sessions = LiveSessions {
             options: *options,
-            sets_acls: broker.properties.flag("zookeeper.set.acl")?,
+            sets_acls: broker.properties.flag(ZOOKEEPER_SET_ACL)?,
         };
         let zookeeper = Zookeeper { sessions, cluster };
         if let Some(QuorumLeader { node, .. }) = zookeeper.claim() {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use kraft_bridge_admin::runtime;
 use kraft_bridge_config::View;
+use kraft_bridge_config::keys::ZOOKEEPER_SET_ACL;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_metadata::image::Replay;
@@ -29,8 +30,6 @@ use kraft_bridge_terminal::progress::Progress;
 
 use super::last_election::LastElection;
 use super::output::{MetadataOutput, TreeSummary};
-
-const SET_ACL: &str = "zookeeper.set.acl";
 
 /// The inputs of [`revert_metadata`].
 #[derive(Clone, Debug)]
@@ -154,7 +153,7 @@ impl Chroot {
         Ok(Chroot {
             source,
             connection: *cluster,
-            sets_acls: broker.properties.flag(SET_ACL)?,
+            sets_acls: broker.properties.flag(ZOOKEEPER_SET_ACL)?,
             later_election: znodes.check(metadata.last_record_time),
             inventory: znodes.inventory,
         })
@@ -172,7 +171,8 @@ impl Chroot {
             .is_some_and(|tls| tls.identity.is_some());
         (self.sets_acls && self.connection.credentials.is_none() && !has_certificate).then(|| {
             let problem = "the new znodes need an owner, but no ZooKeeper credentials were given";
-            let finding = Code::RevertOldConfig.at(format!("{}: {SET_ACL}", self.source.from), problem);
+            let finding =
+                Code::RevertOldConfig.at(format!("{}: {ZOOKEEPER_SET_ACL}", self.source.from), problem);
             finding.with_advice(
                 "ZooKeeper would reject the writes",
                 "pass the brokers' JAAS file to --zookeeper-jaas",

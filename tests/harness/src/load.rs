@@ -13,6 +13,8 @@ use crate::tools::{Call, Tool, Tools, WITNESS};
 /// Time allowed for the consumer to catch up with the last record.
 const LAG_MAX: Duration = Duration::from_secs(120);
 
+const ACKS_ALL: i8 = -1;
+
 /// The producer's event for an acknowledged record.
 const ACKNOWLEDGED: &str = "producer_send_success";
 
@@ -68,7 +70,28 @@ impl Load {
     ///
     /// Fails if either cannot be started.
     pub fn start(bootstrap_servers: &str, client: &Path, topic: &str, dir: &Path) -> anyhow::Result<Load> {
-        Load::start_with(Tools::new(WITNESS)?, bootstrap_servers, client, topic, dir)
+        Load::start_with(
+            Tools::new(WITNESS)?,
+            bootstrap_servers,
+            client,
+            topic,
+            dir,
+            ACKS_ALL,
+        )
+    }
+
+    /// Like [`Load::start`], but with `acks=1`, so that a record can be acknowledged before any follower has it.
+    ///
+    /// # Errors
+    ///
+    /// See [`Load::start`].
+    pub fn start_with_acks_1(
+        bootstrap_servers: &str,
+        client: &Path,
+        topic: &str,
+        dir: &Path,
+    ) -> anyhow::Result<Load> {
+        Load::start_with(Tools::new(WITNESS)?, bootstrap_servers, client, topic, dir, 1)
     }
 
     /// Like [`Load::start`], but as a user of these brokers.
@@ -78,7 +101,14 @@ impl Load {
     /// See [`Load::start`].
     pub fn start_as(user: &str, brokers: &Brokers, topic: &str) -> anyhow::Result<Load> {
         let (tools, client) = (brokers.tools_of(WITNESS)?, brokers.client_file(user));
-        Load::start_with(tools, &brokers.bootstrap_servers(), &client, topic, &brokers.dir)
+        Load::start_with(
+            tools,
+            &brokers.bootstrap_servers(),
+            &client,
+            topic,
+            &brokers.dir,
+            ACKS_ALL,
+        )
     }
 
     fn start_with(
@@ -87,6 +117,7 @@ impl Load {
         client: &Path,
         topic: &str,
         dir: &Path,
+        acks: i8,
     ) -> anyhow::Result<Load> {
         let connection = format!("--bootstrap-server {bootstrap_servers} --topic {topic}");
         let start = |name: &str, tool, arguments: String| {
@@ -95,7 +126,7 @@ impl Load {
         };
         let client_file = client.display();
         let consume = format!("--group {topic} --from-beginning --consumer.config {client_file}");
-        let produce = format!("--acks -1 --throughput 100 --producer.config {client_file}");
+        let produce = format!("--acks {acks} --throughput 100 --producer.config {client_file}");
         Ok(Load {
             consumer: start("consumer", Tool::ConsoleConsumer, consume)?,
             producer: start("producer", Tool::VerifiableProducer, produce)?,

@@ -9,7 +9,7 @@ use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureSummary};
 use kraft_bridge_migration::zk::{Clients, ConnectOptions, JUTE_MAXBUFFER, LiveEnsemble, Outage};
 use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
 use tokio::runtime::Runtime;
-use zookeeper_client::{Acls, Client, CreateMode, Error};
+use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Error, Permission};
 
 /// Data and stats by path.
 pub(crate) type Tree = BTreeMap<String, (Vec<u8>, Stat)>;
@@ -186,6 +186,14 @@ impl Writer {
 
     pub(crate) fn try_set(&self, path: &str, data: &[u8]) -> Result<zookeeper_client::Stat, Error> {
         self.runtime.block_on(self.client.set_data(path, data, None))
+    }
+
+    /// Lets everyone do this with a znode, and change its ACL again.
+    pub(crate) fn permit(&self, path: &str, permission: Permission) {
+        let acl = [Acl::new(permission | Permission::ADMIN, AuthId::anyone())];
+        self.runtime
+            .block_on(self.client.set_acl(path, &acl, None))
+            .unwrap();
     }
 
     /// Returns a znode's data version.

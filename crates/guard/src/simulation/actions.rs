@@ -45,6 +45,8 @@ pub(super) enum Violation {
     Unconfirmed,
     /// A replica that was not in sync became the leader during an offline migration.
     UncleanElection,
+    /// Brokers stopped without a controller, while a follower that may lack the last records was in an ISR.
+    ShorterReplica,
     /// A revert wrote or started something that the final export or the checks do not cover.
     StaleExport,
     /// A revert took another export after it had written, or was undone after a broker had started.
@@ -99,6 +101,8 @@ impl Cluster {
         let mut partitions = self.partitions.iter();
         let is_shared = partitions.any(|it| it.replicas.iter().filter(|id| nodes.contains(id)).count() > 1);
         self.check(!(is_rolling && is_shared), Violation::SharedPartition);
+        let has_followers = self.partitions.iter().any(|partition| partition.isr.len() > 1);
+        self.check(!(self.is_claimed() && has_followers), Violation::ShorterReplica);
         nodes.iter().for_each(|&node| self.stop(node, context));
     }
 
@@ -308,7 +312,7 @@ impl Cluster {
         match (operation, self.phase) {
             (Operation::Capture, _) => {
                 self.check(
-                    self.processes.is_empty() && self.sessions.is_empty(),
+                    self.processes.is_empty() && self.sessions.is_empty() && !self.is_claimed(),
                     Violation::RunningProcess,
                 );
                 self.has_valid_capture = true;

@@ -65,6 +65,8 @@ pub(super) struct Cluster {
     pub(super) partitions: Vec<PartitionHealth>,
     pub(super) racks: BTreeMap<NodeId, String>,
     pub(super) zookeeper_controller: Option<NodeId>,
+    /// The time at which the claim of a stop ends.
+    pub(super) claimed_until: i64,
     pub(super) leader: Option<NodeId>,
     /// The time at which the next parity check passes. Each election of a controller delays it.
     pub(super) parity_at: i64,
@@ -128,6 +130,7 @@ impl Cluster {
             partitions: scenario.topics.iter().enumerate().map(partition).collect(),
             racks: BTreeMap::new(),
             zookeeper_controller: None,
+            claimed_until: 0,
             leader: None,
             parity_at: 0,
             has_valid_capture: false,
@@ -267,9 +270,10 @@ impl Cluster {
         }
         if matches!(self.phase, Phase::DualWrite | Phase::Finalized) {
             self.zookeeper_controller = None;
-        } else if self
-            .zookeeper_controller
-            .is_none_or(|id| !self.sessions.contains_key(&id))
+        } else if !self.is_claimed()
+            && self
+                .zookeeper_controller
+                .is_none_or(|id| !self.sessions.contains_key(&id))
         {
             self.zookeeper_controller = self.rng.choice(self.sessions.keys()).copied();
         }
@@ -286,6 +290,9 @@ impl Cluster {
     }
 
     fn update_partitions(&mut self) {
+        if self.is_claimed() {
+            return;
+        }
         let mut partitions = std::mem::take(&mut self.partitions);
         for partition in &mut partitions {
             let is_live = |id: &NodeId| self.sessions.contains_key(id);

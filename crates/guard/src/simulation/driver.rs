@@ -9,11 +9,12 @@ use kraft_bridge_plan::sequencer::{
     Action, Check, Effect, Ending, Entry, Goal, Input, Next, Observation, Options, Pace, Progress, Rejection,
     RevertTask, Scope, Sequencer, Task, catch_up,
 };
-use kraft_bridge_protocol::Timestamp;
+use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::Scenario;
 use super::actions::{Context, Violation};
 use super::change::Change;
+use super::claim::StopPoint;
 use super::cluster::{Cluster, Process};
 use super::guards::Guards;
 
@@ -65,6 +66,8 @@ pub(super) struct Driver {
     pub(super) kills: Vec<usize>,
     /// The driver is killed before the first effect that matches.
     pub(super) kill_before: Option<fn(&Effect) -> bool>,
+    /// The driver is killed at this point of the next stop without a controller.
+    pub(super) kill_in_stop: Option<StopPoint>,
     /// Faults by the number of the action, from 0.
     pub(super) faults: BTreeMap<usize, Fault>,
     pub(super) actions: usize,
@@ -103,6 +106,7 @@ impl Driver {
             effects: Vec::new(),
             kills: Vec::new(),
             kill_before: None,
+            kill_in_stop: None,
             faults: BTreeMap::new(),
             actions: 0,
             changes: Vec::new(),
@@ -255,7 +259,13 @@ impl Driver {
                 return Some(Input::Found(reached.map(|()| self.cluster.reports(nodes))));
             }
             Effect::Execute(action) => {
-                let next = match self.execute(action.clone())? {
+                let result = match &action {
+                    Action::Stop(nodes) if self.can_claim(nodes, sequencer) => {
+                        self.stop_with_claim(action.clone())?
+                    }
+                    _ => self.execute(action.clone())?,
+                };
+                let next = match result {
                     Ok(()) => self.run_guard_of_step(&action, goal, &sequencer.position()),
                     failure => failure.into(),
                 };
@@ -339,6 +349,30 @@ impl Driver {
             mutate(&mut observation);
         }
         observation
+    }
+
+    fn can_claim(&self, nodes: &[NodeId], sequencer: &Sequencer) -> bool {
+        !self.is_manual
+            && sequencer
+                .position()
+                .stops_without_controller(&self.cluster.manifest, nodes)
+            && self.cluster.sessions.keys().eq(nodes)
+    }
+
+    /// Executes a stop without a controller. If the driver is killed, its claim remains until the session expires.
+    fn stop_with_claim(&mut self, stop: Action) -> Option<Result<(), String>> {
+        let kill = self.kill_in_stop.take();
+        self.cluster.claim(kill.unwrap_or(StopPoint::Signalled));
+        if let Some(point) = kill {
+            if point == StopPoint::Signalled {
+                self.delay(stop);
+            }
+            return None;
+        }
+        let result = self.execute(stop)?;
+        self.cluster.claimed_until = 0;
+        self.cluster.advance(0);
+        Some(result)
     }
 
     /// Executes an action. Returns `None` if the driver was killed.

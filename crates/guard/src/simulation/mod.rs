@@ -9,6 +9,7 @@ mod actions;
 mod apache;
 mod change;
 mod changes;
+mod claim;
 mod cluster;
 mod driver;
 mod dry_runs;

@@ -124,7 +124,7 @@ pub enum Progress {
 pub enum Ending {
     /// The migration is complete.
     Migrated {
-        /// Offline: milliseconds from the first stop until every partition that had a leader accepted `acks=all` writes.
+        /// Offline: milliseconds from the beginning of the outage until every partition that had a leader accepted `acks=all` writes.
         /// `None` for an online migration, or if no run was watching when the outage ended.
         downtime_ms: Option<i64>,
     },

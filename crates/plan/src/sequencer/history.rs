@@ -296,6 +296,7 @@ impl History {
                 reached.iter().for_each(|step| self.migration.skip_through(*step));
             }
             Event::Restored => {}
+            Event::Served { until } => self.attempt.stopped_at = Some(*until),
             Event::Stuck { node } => self.stuck = Some(*node),
             Event::Changed { running } => self.adopt(manifest, running),
             Event::Suspected { nodes, written } => self.suspect(manifest, nodes, written),

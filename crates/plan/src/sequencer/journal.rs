@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_health::Phase;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -12,7 +14,7 @@ use super::header::Header;
 use super::history::{History, Process};
 use super::step::Step;
 use super::{Action, Goal, Launch};
-use crate::Manifest;
+use crate::{Manifest, Method};
 
 /// One line of the journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +34,8 @@ pub(super) enum Event {
     Executing { action: Action },
     /// The last action reported success.
     Succeeded,
+    /// During the last action, which was a stop, all brokers responded until this time.
+    Served { until: Timestamp },
     /// The last action failed. It may still have taken effect.
     Failed { problem: String },
     /// The last action, which was [`Action::Restore`], has run. Its failures are findings.
@@ -200,6 +204,24 @@ pub struct Position {
 }
 
 impl Position {
+    /// Returns true if the stop of these `nodes` begins the outage of an offline migration, and is to be made without a
+    /// controller.
+    ///
+    /// Releases before 2.7 are not tested. With running transactions, a plain stop leaves the coordinators and the
+    /// partitions on fewer brokers, for which a safe order of the starts is more likely to exist.
+    pub fn stops_without_controller(&self, manifest: &Manifest, nodes: &[NodeId]) -> bool {
+        let source = manifest.source_release.parse::<KafkaVersion>();
+        (self.goal, manifest.method) == (Goal::Migrate, Method::Offline)
+            && !self.is_past_rollback
+            && source.is_ok_and(|release| release.line() >= (2, 7))
+            && !manifest
+                .accepted
+                .iter()
+                .any(|accepted| accepted.code() == Code::TransactionInProgress)
+            && nodes.len() > 1
+            && manifest.brokers().all(|broker| nodes.contains(&broker.id))
+    }
+
     /// Returns true if the hand-over is confirmed, and has steps left.
     pub fn is_in_hand_over(&self) -> bool {
         self.has_confirmed_hand_over && self.goal == Goal::Migrate && self.next.is_some()

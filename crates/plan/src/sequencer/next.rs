@@ -18,6 +18,8 @@ pub enum Next {
     Continue,
     /// It has succeeded, and the brokers must start in these batches.
     Reorder(Vec<Vec<NodeId>>),
+    /// A stop has succeeded, and all brokers responded until this many milliseconds before its end.
+    Stopped(i64),
     /// A check has passed, and the run executes [`Action::Restore`](super::Action::Restore) next.
     Restore(Restoration),
     /// It has failed, and another attempt may succeed. The step table has the steps that make one.

@@ -2,9 +2,10 @@
 
 use itertools::Itertools;
 use kraft_bridge_health::PartitionHealth;
+use kraft_bridge_migration::zk::STOP_CONTROLLER;
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, named, no_partitions, partition_list, select};
+use super::gates::{Gate, named, no_partitions, partition_list, require, select};
 use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
@@ -15,6 +16,7 @@ use crate::{Manifest, Method, Stage};
 
 impl Situation<'_> {
     pub(super) fn stop_brokers(&self) -> Gate<Decision> {
+        self.has_no_earlier_claim()?;
         let brokers = Group::Brokers.ids(self.manifest);
         // If an earlier run has stopped no broker, its checks may be out of date.
         let has_begun = self.history.order().is_some()
@@ -32,6 +34,18 @@ impl Situation<'_> {
             }
         }
         Ok(Decision::Finish)
+    }
+
+    /// Opens unless an interrupted stop holds ZooKeeper controller leadership. Its brokers may be about to exit, its ISRs
+    /// may not have been shrunk, and a capture with its znode would later differ from ZooKeeper.
+    fn has_no_earlier_claim(&self) -> Gate {
+        require(
+            self.observation.zookeeper_controller != Some(STOP_CONTROLLER),
+            || {
+                "the interrupted run holds ZooKeeper controller leadership until its session expires"
+                    .to_owned()
+            },
+        )
     }
 
     fn choose_order(&self, brokers: &[NodeId]) -> Gate<Decision> {
@@ -97,6 +111,7 @@ impl Situation<'_> {
     }
 
     pub(super) fn start_brokers(&self, setup: Setup) -> Gate<Decision> {
+        self.has_no_earlier_claim()?;
         if self.history.order().is_none() {
             let (batches, leaderless) = (recovery_order(self.manifest, self.partitions()?), Vec::new());
             return Ok(Decision::Record(Event::Ordered(Order { batches, leaderless })));

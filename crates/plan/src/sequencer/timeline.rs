@@ -52,7 +52,7 @@ pub struct Milestone {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Outage {
-    /// The time of the first stop.
+    /// The time of the first stop or, if that is known, the last time at which all brokers responded.
     pub began: Timestamp,
     /// The time until the partitions accepted `acks=all` writes or, in a rollback or an undo, until the brokers were ready.
     /// `None` if no end is recorded.
@@ -226,6 +226,9 @@ impl Timeline {
             )
         };
         if let Some(outage) = self.outages.last_mut().filter(|it| it.duration_ms.is_none()) {
+            if let Event::Served { until } = entry.event {
+                (outage.began, outage.is_upper_bound) = (until, false);
+            }
             outage.is_upper_bound |= matches!(entry.event, Event::Began(_) | Event::Observed { .. });
             if !history.remaining().iter().any(is_needed) {
                 outage.duration_ms = Some(entry.time.0.saturating_sub(outage.began.0));

@@ -208,7 +208,8 @@ impl Clients {
         self.witness("admin", &format!("await {} 120 isr", self.brokers.len()))
     }
 
-    fn bootstrap_servers(&self, user: &str) -> String {
+    /// Returns the addresses of the listener that `user` connects to.
+    pub fn bootstrap_servers(&self, user: &str) -> String {
         let address = |broker: &BrokerConfig| match user {
             "admin" => format!("{}:{}", broker.host, broker.internal_port),
             _ => format!("{}:{}", broker.host, broker.external_port),

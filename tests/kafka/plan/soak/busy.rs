@@ -129,7 +129,9 @@ fn stop_of_all_producers_is_one_blocker_and_a_warning_of_the_rollback() {
 #[test]
 #[ignore = "soak test"]
 fn brokers_lead_again_without_automatic_rebalancing() {
-    for (method, limit, status) in [("online", "--limit 1", 1), ("offline", "--yes", 0)] {
+    // With that option, the brokers stop with a controller, so that one inherits every leadership.
+    let plain_stop = "--yes --accept transaction-in-progress";
+    for (method, limit, status) in [("online", "--limit 1", 1), ("offline", plain_stop, 0)] {
         let settings = Properties::new().with("auto.leader.rebalance.enable", false);
         let migration = start("plan-leaders", 2, Busy::LIGHT, settings);
         migration.plan(method, "");

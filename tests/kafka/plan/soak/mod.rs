@@ -25,6 +25,7 @@ mod restarts;
 mod secrets;
 mod settings;
 mod starts;
+mod stop;
 mod systemd;
 mod transactions;
 

@@ -60,7 +60,7 @@ impl Sequencer {
     pub(super) fn handle_check(&mut self, next: Next) {
         match next {
             // Only the steps that precede an outage's starts can change their order.
-            Next::Continue | Next::Reorder(_) => {
+            Next::Continue | Next::Reorder(_) | Next::Stopped(_) => {
                 self.run.reverses_start = false;
                 self.note_progress();
                 self.observe(Scope::Nodes);

@@ -455,6 +455,11 @@ impl Sequencer {
                 self.record(Event::Reordered { batches });
                 self.handle_success(action);
             }
+            Next::Stopped(down_ms) => {
+                let until = Timestamp(self.now.0.saturating_sub(down_ms));
+                self.record(Event::Served { until });
+                self.handle_success(action);
+            }
             Next::Retry(failure) => self.handle_failure(failure, true),
             Next::Fail(failure) => self.handle_failure(failure, false),
             // A step can also be a check.
