@@ -11,7 +11,6 @@ use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, count_blockers};
 use kraft_bridge_files::atomic_file::{self, FileError, list_names};
-use kraft_bridge_files::private;
 use kraft_bridge_observe::journal::Journal;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
@@ -159,9 +158,7 @@ fn keep_report(copy: &Plan, problem: String) -> anyhow::Result<String> {
 /// Copies a plan into its own private directory, replacing the copy of a dry run that was killed.
 fn copy_plan(plan: &Plan) -> Result<Plan, FileError> {
     let (path, logs) = (plan.state().join("dry-run"), files::logs(plan));
-    if !plan.state().exists() {
-        private::create_directory(&plan.state())?;
-    }
+    plan.create_state()?;
     copy_directory(&plan.path, &path, &[&path, &logs])?;
     let copy = Plan { path, ..plan.clone() };
     let linked = fs::create_dir_all(&logs).and_then(|()| symlink(&logs, files::logs(&copy)));

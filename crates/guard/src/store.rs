@@ -13,6 +13,7 @@
 //! node-ID.listeners.json           a broker's listeners before its last stop
 //! last-data-check.json             the result of the last data check
 //! client-activity.json             the activity of the clients
+//! planned-activity.json            the part of it that `plan` has recorded
 //! ```
 //!
 //! [`Plan::last_settings`] has the settings of a node before its last stop.
@@ -30,7 +31,7 @@ use kraft_bridge_site::files::remove;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::activity::Tracker;
+use crate::activity::{PlannedActivity, Tracker};
 use crate::data::peers::Suspects;
 use crate::data::{BrokerRecord, DataResult, Listing, Listings, OnlineRecording};
 use crate::listeners::Listeners;
@@ -107,6 +108,10 @@ impl<'a> Store<'a> {
 
     pub(crate) fn settings(self, node: NodeId) -> Record<Reading> {
         Record::at(self.plan.last_settings(node))
+    }
+
+    pub(crate) fn planned_activity(self) -> Record<PlannedActivity> {
+        Record::at(self.plan.state().join("planned-activity.json"))
     }
 
     pub(crate) fn activity(self) -> Record<Tracker> {

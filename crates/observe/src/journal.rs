@@ -61,10 +61,7 @@ impl Journal {
     ///
     /// Fails if another process holds the lock, or like [`read`].
     pub fn open(plan: &Plan) -> anyhow::Result<Journal> {
-        if !plan.state().exists() {
-            private::create_directory(&plan.state())?;
-            sync_parent(&plan.state())?;
-        }
+        plan.create_state()?;
         Journal::open_file(plan.journal())
     }
 

@@ -23,8 +23,8 @@ use std::{fs, io};
 
 use itertools::Itertools;
 use kraft_bridge_config::{ConfigError, OperatorFiles, Properties, View};
-use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
-use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode, sync_parent};
+use kraft_bridge_files::private::{FILE_MODE, create_directory};
 use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
@@ -341,6 +341,19 @@ impl Plan {
     /// Returns the path of the directory that `apply` writes.
     pub fn state(&self) -> PathBuf {
         self.path.join("state")
+    }
+
+    /// Creates that directory, unless it exists.
+    ///
+    /// # Errors
+    ///
+    /// [`FileError`].
+    pub fn create_state(&self) -> Result<(), FileError> {
+        if self.state().exists() {
+            return Ok(());
+        }
+        create_directory(&self.state())?;
+        sync_parent(&self.state())
     }
 
     /// Returns the path of the journal, which has one JSON object per line. It exists once `apply` has run.

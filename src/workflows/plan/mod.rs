@@ -21,6 +21,7 @@ use kraft_bridge_config::{
     ClientConfig, ConfigError, OperatorFiles, Properties, View, has_zookeeper_credentials,
 };
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_guard::activity::PlanRecording;
 use kraft_bridge_guard::clients::{ClientOptions, Clients};
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -36,7 +37,7 @@ use kraft_bridge_plan::generate::{
 };
 use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_plan::zookeeper::has_loopback;
-use kraft_bridge_plan::{Plan, RunningConfig};
+use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
 use kraft_bridge_site::containers::{Gateway, Location};
@@ -126,6 +127,11 @@ pub(crate) fn create_plan(
     let (generated, adopted_in) = (new.generated, new.adopted_in);
     plan.manifest.accepted = request.accepted;
     let is_live = request.from.is_none();
+    let records_clients = is_live && plan.manifest.method == Method::Online;
+    // The report has the error if the client's file is invalid.
+    let recording = records_clients
+        .then(|| PlanRecording::begin(&plan).ok())
+        .flatten();
     let source = request.from.map(|from| Source::new(from, &plan.view));
     let mut report = check_plan_with(&plan, source, &[]).with_context(|| {
         format!(
@@ -144,6 +150,7 @@ pub(crate) fn create_plan(
         report.add_first_checks(&plan, first_checks, is_live, accepted);
     }
     details::write(&plan, &changes, &report)?;
+    recording.map_or(Ok(()), |recording| recording.save(&plan))?;
     // The report has the error if a client's file is invalid.
     let migration = adopted_in.and_then(|_| {
         let mut seen = Observer::new(&plan).ok()?.observe(Scope::Nodes);

@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Extent, Goal, Next};
+use kraft_bridge_protocol::Timestamp;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
-use super::{Sampler, Tracker};
-use crate::{Context, Verdict, data};
+use super::{ESTABLISHED_MS, Sampler, Tracker};
+use crate::{Context, Store, Verdict, data};
 
 /// The interval at which a check reports the clients that it waits for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
@@ -25,10 +28,54 @@ pub(crate) type SharedTracker = Arc<Mutex<Tracker>>;
 /// The clients that a recording begins with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
-    /// None, because those of an earlier run may have finished since.
+    /// Those that a recent `plan` has recorded. Those of an earlier run may have finished since.
     New,
     /// Those of the earlier runs, whose restarts may have stopped them.
     Continued,
+}
+
+/// The recording that `plan` makes during its checks, so that `apply` needs a shorter one.
+pub struct PlanRecording(SharedTracker);
+
+/// The stored result of a [`PlanRecording`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct PlannedActivity {
+    ended: Timestamp,
+    tracker: Tracker,
+}
+
+impl PlanRecording {
+    /// Begins to sample the clients.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan's client properties are invalid.
+    pub fn begin(plan: &Plan) -> anyhow::Result<PlanRecording> {
+        sample(plan, Tracker::after_plan(None)).map(PlanRecording)
+    }
+
+    /// Saves the samples so far, unless they are incomplete. Does not wait for any.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan cannot be written.
+    pub fn save(self, plan: &Plan) -> anyhow::Result<()> {
+        let (ended, tracker) = (wall(), self.0.lock().for_apply());
+        if tracker.recording_gap.is_some() {
+            return Ok(());
+        }
+        plan.create_state()?;
+        Store::new(plan)
+            .planned_activity()
+            .write(&PlannedActivity { ended, tracker })
+    }
+}
+
+impl PlannedActivity {
+    /// Returns true if no client that has begun since can be established yet.
+    fn is_recent(&self) -> bool {
+        (0..ESTABLISHED_MS).contains(&wall().0.saturating_sub(self.ended.0))
+    }
 }
 
 /// Begins to sample the clients for the rest of the run, and begins its `recording`, if it has one.
@@ -105,26 +152,31 @@ fn track(context: &mut Context<'_>, recording: Option<Recording>) -> anyhow::Res
     {
         return Ok(tracker);
     }
-    let file = context.store().activity();
-    let stored = match recording {
-        Some(Recording::New) => None,
-        _ => file.read()?,
+    let (file, store) = (context.store().activity(), context.store());
+    let unrecorded = || Tracker::unrecorded(format!("{} is missing", file.path().display()));
+    let mut tracker = match recording {
+        Some(Recording::New) => {
+            let planned = store.planned_activity().read()?;
+            Tracker::after_plan(
+                planned
+                    .filter(PlannedActivity::is_recent)
+                    .map(|planned| planned.tracker),
+            )
+        }
+        _ => file.read()?.unwrap_or_else(unrecorded),
     };
-    let mut tracker =
-        stored.unwrap_or_else(|| Tracker::unrecorded(format!("{} is missing", file.path().display())));
-    if recording.is_some() {
+    if recording == Some(Recording::Continued) {
         tracker.begin_recording();
     }
     tracker.note_starts(context.expected);
-    let tracker = context
-        .memory
-        .tracker
-        .insert(Arc::new(Mutex::new(tracker)))
-        .clone();
-    let (mut sampler, shared) = (
-        Sampler::new(data::checker(context.plan)?),
-        Arc::downgrade(&tracker),
-    );
+    let tracker = sample(context.plan, tracker)?;
+    Ok(context.memory.tracker.insert(tracker).clone())
+}
+
+/// Starts a thread that adds samples to `tracker`.
+fn sample(plan: &Plan, tracker: Tracker) -> anyhow::Result<SharedTracker> {
+    let tracker = Arc::new(Mutex::new(tracker));
+    let (mut sampler, shared) = (Sampler::new(data::checker(plan)?), Arc::downgrade(&tracker));
     thread::Builder::new().spawn(move || {
         while let Some(tracker) = shared.upgrade() {
             let request = tracker.lock().request();

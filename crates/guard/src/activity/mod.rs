@@ -27,8 +27,8 @@ use kraft_bridge_plan::sequencer::Extent;
 use kraft_bridge_protocol::{NodeId, Offset, PartitionId};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::check::SharedTracker;
-pub use self::check::{Recording, begin, check, note_starts, record};
+pub use self::check::{PlanRecording, Recording, begin, check, note_starts, record};
+pub(crate) use self::check::{PlannedActivity, SharedTracker};
 pub use self::history::History;
 pub use self::read::Sampler;
 pub use self::tracker::Tracker;

@@ -50,6 +50,9 @@ pub(super) struct Signal {
     /// The time for which it had moved without a pause between bursts, at its last move.
     #[serde(default)]
     uninterrupted_ms: i64,
+    /// True if only `plan` has seen it move.
+    #[serde(default)]
+    may_have_finished: bool,
     /// True if it moved regularly before the restarts.
     pub(super) is_steady: bool,
     pub(super) trial: Trial,
@@ -103,7 +106,7 @@ impl Signal {
             } else {
                 self.uninterrupted_ms.saturating_add(recent.silence_ms)
             };
-            self.moves += 1;
+            (self.moves, self.may_have_finished) = (self.moves + 1, false);
             (recent.has_moved, recent.was_interrupted) = (true, false);
         }
         if reading.has_moved || reading.is_idle {
@@ -121,6 +124,11 @@ impl Signal {
             .uninterrupted_ms(self.burst_pause_ms())
             .unwrap_or(ESTABLISHED_MS);
         self.uninterrupted_ms = self.uninterrupted_ms.max(logged_ms);
+    }
+
+    /// Notes the end of the recording in `plan`. Its current silence is the beginning of a gap.
+    pub(super) fn interrupt(&mut self) {
+        (self.gap_ms, self.may_have_finished) = (self.gap_ms.max(self.recent.silence_ms), true);
     }
 
     pub(super) fn end_silence(&mut self) {
@@ -146,6 +154,7 @@ impl Signal {
     /// Returns true if it moved regularly up to its last move, and was first seen at least `age_ms` ago.
     pub(super) fn was_regular(&self, age_ms: i64) -> bool {
         self.moves >= MOVES_MIN
+            && !self.may_have_finished
             && self.watched_ms >= age_ms
             && self.gap_ms <= (self.watched_ms - self.recent.silence_ms) / GAP_DIVISOR
     }

@@ -386,6 +386,29 @@ fn logs_that_decide_a_check_are_searched_first() {
 }
 
 #[test]
+fn recording_of_plan_counts_for_the_clients_that_are_still_active() {
+    let mut cluster = Cluster::new(stopped).topic(|t| steady(t.min(CHANGE - 100)));
+    (cluster.now, cluster.tracker) = (CHANGE - 130, Tracker::after_plan(None));
+    cluster.run(30);
+    let stored = serde_json::from_value(serde_json::json!(cluster.tracker.for_apply())).unwrap();
+
+    (cluster.now, cluster.tracker) = (CHANGE - 5, Tracker::after_plan(Some(stored)));
+    cluster.run(3);
+    cluster.tracker.mark_steady();
+
+    assert_eq!(cluster.tracker.recording(), Some((31_000, 3)));
+    let steady = cluster
+        .tracker
+        .signals
+        .iter()
+        .filter(|(_, signal)| signal.is_steady);
+    assert_eq!(
+        Vec::from_iter(steady.map(|(subject, _)| subject.name())),
+        ["0"; 3]
+    );
+}
+
+#[test]
 fn deleted_topic_has_not_stopped() {
     let mut cluster = Cluster::new(steady).topic(steady).start();
     cluster.topics.pop();

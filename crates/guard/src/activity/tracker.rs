@@ -42,6 +42,8 @@ pub struct Tracker {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Run {
     is_recording: bool,
+    /// The part of the recording that `plan` has made, in which a new client cannot have been seen.
+    planned_ms: i64,
     restarted: BTreeSet<NodeId>,
     readings: Readings,
     samples: u64,
@@ -60,6 +62,22 @@ impl Tracker {
             recording_gap: Some(reason),
             ..Tracker::default()
         }
+    }
+
+    /// Creates a tracker that is recording, and that continues the recording of `plan`, if there is one.
+    pub(super) fn after_plan(planned: Option<Tracker>) -> Tracker {
+        let mut tracker = planned.unwrap_or_default();
+        let recorded_ms = tracker.recorded_ms;
+        tracker.begin_recording();
+        (tracker.recorded_ms, tracker.run.planned_ms) = (recorded_ms, recorded_ms);
+        tracker
+    }
+
+    /// Returns the copy that `plan` stores for [`Tracker::after_plan`].
+    pub(super) fn for_apply(&self) -> Tracker {
+        let mut tracker = self.clone();
+        tracker.signals.values_mut().for_each(Signal::interrupt);
+        tracker
     }
 
     /// Begins to look for steady clients.
@@ -81,7 +99,7 @@ impl Tracker {
 
     /// Notes the clients that were steady in the recording so far. They must remain active.
     pub fn mark_steady(&mut self) {
-        let age_ms = ESTABLISHED_MS.min(self.recorded_ms / 2);
+        let age_ms = ESTABLISHED_MS.min((self.recorded_ms - self.run.planned_ms) / 2);
         for (subject, signal) in &mut self.signals {
             // A sticky partitioner leaves single partitions, but the first restarts can have stopped a whole topic.
             signal.is_steady |= signal.was_regular(age_ms) && (subject.is_main() || signal.is_active());
