@@ -113,7 +113,10 @@ pub fn record(context: &mut Context<'_>, watch: Duration) -> anyhow::Result<()> 
     if rest >= REPORT_INTERVAL {
         (context.report_wait)("the activity of the clients is being recorded (--watch)".to_owned());
     }
-    while (clock.elapsed() < rest || progress().1 < samples_min) && !(context.is_interrupted)() {
+    let is_short = || {
+        clock.elapsed() < rest || progress().1 < samples_min || tracker.lock().awaits_planned_client(watch)
+    };
+    while is_short() && !(context.is_interrupted)() {
         pause(POLL_INTERVAL);
     }
     if context.expected.goal == Goal::Migrate {

@@ -52,7 +52,7 @@ pub(super) struct Signal {
     uninterrupted_ms: i64,
     /// True if only `plan` has seen it move.
     #[serde(default)]
-    may_have_finished: bool,
+    pub(super) may_have_finished: bool,
     /// True if it moved regularly before the restarts.
     pub(super) is_steady: bool,
     pub(super) trial: Trial,

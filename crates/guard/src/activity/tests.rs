@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use kraft_bridge_diagnostics::{Acceptance, Code, Severity};
 use kraft_bridge_plan::Method;
 use kraft_bridge_plan::sequencer::{Goal, Next};
@@ -397,6 +399,12 @@ fn recording_of_plan_counts_for_the_clients_that_are_still_active() {
     cluster.tracker.mark_steady();
 
     assert_eq!(cluster.tracker.recording(), Some((31_000, 3)));
+    let is_awaited = |seconds| {
+        cluster
+            .tracker
+            .awaits_planned_client(Duration::from_secs(seconds))
+    };
+    assert!(is_awaited(30) && !is_awaited(2));
     let steady = cluster
         .tracker
         .signals

@@ -1,6 +1,7 @@
 //! Follows all subjects through a migration and its rollback.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Acceptance;
@@ -95,6 +96,17 @@ impl Tracker {
         self.run
             .is_recording
             .then_some((self.recorded_ms, self.run.samples))
+    }
+
+    /// Returns true if only `plan` has seen a client so far, and this run has recorded for less than `watch` itself.
+    pub(super) fn awaits_planned_client(&self, watch: Duration) -> bool {
+        let own = Duration::from_millis((self.recorded_ms - self.run.planned_ms).unsigned_abs());
+        let mut signals = self.signals.iter();
+        // The recorded time does not advance while no broker responds.
+        own < watch
+            && self.run.planned_ms > 0
+            && self.run.problem.is_none()
+            && signals.any(|(subject, signal)| subject.is_main() && signal.may_have_finished)
     }
 
     /// Notes the clients that were steady in the recording so far. They must remain active.
