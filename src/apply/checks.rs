@@ -44,6 +44,7 @@ impl Driver<'_> {
             Check::RecordActivity => passed(self.with_context(|context| activity::record(context, watch))),
             Check::RecordReplicas(brokers) => self.guard(|context| data::record_replicas(context, &brokers)),
             Check::LogStarts(brokers) => self.guard(|context| data::check_log_starts(context, &brokers)),
+            Check::Crash(brokers) => self.guard(|context| Ok(data::check_crash(context, &brokers))),
             Check::Damage(brokers) => self.guard(|context| data::check_damage(context, &brokers)),
             Check::Replicas(brokers) => self.guard(|context| data::check_replicas(context, &brokers)),
 

@@ -49,7 +49,7 @@ use kraft_bridge_observe::cluster::{Observer, missing_entry};
 use kraft_bridge_observe::journal::{Journal, open_for_append};
 use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Extent, Failure, Goal, Input, Launch, Next, Operation, Pace,
-    Position, Progress, Remedy, RevertOperation, Sequencer, Task,
+    Position, Progress, Remedy, RevertOperation, Sequencer,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
@@ -458,22 +458,19 @@ impl<'a> Driver<'a> {
         if !action.is_check() {
             open_for_append(&self.plan.started())?;
         }
-        let mut next = Next::Continue;
+        let continued = |result: anyhow::Result<()>| result.map(|()| Next::Continue);
         let result = match action {
-            Action::Stop(nodes) => self.stop(&nodes).map(|stopped| next = stopped),
-            Action::Start(launches) => self.start(&launches),
-            Action::Run(Task::Recheck, nodes) if self.plan.manifest.method == Method::Offline => self
-                .run_task(Task::Recheck, nodes)
-                .and_then(|()| self.check_crashed_brokers()),
-            Action::Run(task, nodes) => self.run_task(task, nodes),
+            Action::Stop(nodes) => self.stop(&nodes),
+            Action::Start(launches) => continued(self.start(&launches)),
+            Action::Run(task, nodes) => continued(self.run_task(task, nodes)),
             Action::Cluster(Operation::CheckTransactions(point)) => return self.order_starts(point),
             Action::Cluster(Operation::CheckActivity) => return self.check(Check::Activity(Extent::Final)),
-            Action::Cluster(operation) => self.operate(operation),
+            Action::Cluster(operation) => continued(self.operate(operation)),
             Action::Restore(restoration) => {
-                restore(self.plan, &restoration).map(|found| self.console.note(&found))
+                continued(restore(self.plan, &restoration).map(|found| self.console.note(&found)))
             }
         };
-        Ok(match self.conclude(result.map(|()| next))? {
+        Ok(match self.conclude(result)? {
             Next::Retry(failure) if !self.console.findings.remedies.is_empty() => Next::Fail(failure),
             other => other,
         })

@@ -7,9 +7,6 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use itertools::Itertools;
 use kraft_bridge_config::keys::ZOOKEEPER_SET_ACL;
-use kraft_bridge_diagnostics::Code;
-use kraft_bridge_files::atomic_file::list_names;
-use kraft_bridge_guard::data::Baseline;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::zk::{ControllerSession, EnsembleClient, HealthReader, STOP_CONTROLLER};
 use kraft_bridge_network::clock::{Clock, pause, wall};
@@ -22,7 +19,7 @@ use kraft_bridge_site::Verb;
 use kraft_bridge_terminal::error_message;
 use tokio::runtime::{Builder, Runtime};
 
-use super::{Driver, files};
+use super::Driver;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time after which brokers that still respond get a controller again. Kafka's default retries take 15 seconds.
@@ -92,21 +89,6 @@ impl Driver<'_> {
             error_message(&error)
         )));
         Ok(None)
-    }
-
-    /// Reports the replicas that would be elected although a crash during the stop has shortened them.
-    pub(super) fn check_crashed_brokers(&mut self) -> anyhow::Result<()> {
-        // The comparison takes time in the outage, and a clean shutdown has flushed every log.
-        let findings = self.console.findings.seen();
-        let has_crashed = findings
-            .iter()
-            .any(|finding| finding.code == Code::UncleanShutdown);
-        let offsets = files::offsets(self.plan);
-        if has_crashed && list_names(&offsets).is_ok_and(|names| !names.is_empty()) {
-            let baseline = Baseline::read(&Source::captured(self.plan).read()?.cluster, &[offsets])?;
-            self.note(baseline.truncated_replicas());
-        }
-        Ok(())
     }
 }
 

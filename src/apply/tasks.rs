@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Finding, count_blockers};
+use kraft_bridge_diagnostics::{Code, Finding, count_blockers};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_guard::{Store, addresses, data};
 use kraft_bridge_node::task::{self, BLOCKED, Checked, NodeTask, Prepared, Request};
@@ -72,7 +72,18 @@ impl<'a> Driver<'a> {
                 self.format_replacements(nodes)
             }
             Task::Revert(task) => self.run_revert_task(task, nodes),
-            Task::Recheck => self.send(nodes, |_| task::Recheck).map(drop),
+            Task::Recheck => {
+                self.send(nodes, |_| task::Recheck)?;
+                // `Prepare` has reported any crash, so that a clean stop needs no further task in the outage.
+                let is_unclean = |finding: &Finding| finding.code == Code::UncleanShutdown;
+                if plan.manifest.method == Method::Offline
+                    && self.console.findings.seen().iter().any(is_unclean)
+                {
+                    let brokers = self.broker_ids();
+                    self.guard(|context| Ok(data::check_crash(context, &brokers)))?;
+                }
+                Ok(())
+            }
             Task::CheckRestart => self.send(nodes, |_| task::CheckRestart).map(drop),
             Task::CheckUnstarted => self.send(nodes, |_| task::CheckUnstarted).map(drop),
             Task::CheckKraft => self.send(nodes, |_| task::CheckKraft).map(drop),
@@ -85,6 +96,7 @@ impl<'a> Driver<'a> {
             | Task::ReadCoordinators
             | Task::ReadProducers
             | Task::ListSegments
+            | Task::ReadOffsets
             | Task::SetMarker
             | Task::ExportLog
             | Task::FindProcess

@@ -22,13 +22,18 @@ use super::scan::{CLEAN_SHUTDOWN, RECOVERY_POINTS, entries, file_names};
 /// The size of a timestamp and a relative offset.
 const TIME_INDEX_ENTRY_BYTES: usize = 12;
 
+/// Returns true if a log `directory` has the marker of a clean shutdown.
+pub fn is_marked_clean(directory: &Path) -> bool {
+    directory.join(CLEAN_SHUTDOWN).exists()
+}
+
 /// Returns a replica that was not closed, if the log `directory` of a stopped broker is marked as cleanly shut down.
 ///
 /// # Errors
 ///
 /// Fails if the directory, its checkpoint or an index cannot be read.
 pub fn find_unclosed(directory: &Path) -> Result<Option<String>, BrokerDirError> {
-    if !directory.join(CLEAN_SHUTDOWN).exists() {
+    if !is_marked_clean(directory) {
         return Ok(None);
     }
     // A shutdown checkpoints the logs that it has closed. Older releases keep the earlier marker and checkpoint instead.

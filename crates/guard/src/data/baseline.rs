@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use kraft_bridge_diagnostics::{Acceptance, Code, Finding};
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_log_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
@@ -59,8 +59,6 @@ pub struct PartitionBaseline {
     pub committed_end_offset: Offset,
     /// Highest log end offset of any recorded replica.
     pub(super) log_end_offset: Offset,
-    /// If no in-sync replica has all committed records, their end, and the broker with the longest replica.
-    pub(super) truncation: Option<(Offset, NodeId)>,
     /// Timestamp of the oldest batch, if every in-sync replica recorded one.
     pub(super) oldest_timestamp: Option<Timestamp>,
     /// Reason why the offsets above may be too low.
@@ -150,26 +148,6 @@ impl Baseline {
         baseline
     }
 
-    /// Reports the partitions whose committed records only a replica outside the ISR has.
-    pub fn truncated_replicas(&self) -> Vec<Finding> {
-        let finding = |((topic, id), partition): (&TopicPartition, &PartitionBaseline)| {
-            let (end, longest) = partition.truncation?;
-            let (isr, committed) = (partition.isr_text(), partition.committed_end_offset);
-            let problem =
-                format!("the replica in the ISR {isr} ends at offset {end}, but {committed} was committed");
-            let fix = format!(
-                "replace that replica's directory with a copy of the one on broker {longest}. Then roll back, and apply \
-                 the plan again"
-            );
-            Some(
-                Code::ReplicaTruncated
-                    .at(format!("partition {topic}-{id}"), problem)
-                    .with_fix(fix),
-            )
-        };
-        self.partitions.iter().filter_map(finding).collect()
-    }
-
     /// Returns the topics that clients have deleted since the recording. Online, that includes recreated ones.
     pub(super) fn deleted_topics(&self, live: &LiveCluster) -> BTreeSet<&str> {
         let topics = self
@@ -234,11 +212,6 @@ impl PartitionBaseline {
             .iter()
             .map(|broker| Some(recorded.get(broker)?.log_end_offset));
         let replicated = log_ends.min().flatten();
-        let longest = recorded
-            .iter()
-            .max_by_key(|(_, replica)| (replica.leader_epoch, replica.log_end_offset));
-        let in_sync_end = in_sync().map(|replica| replica.log_end_offset).max();
-        let truncated_end = in_sync_end.filter(|end| Some(*end) < high_watermark);
         let leader_epoch = partition.leader_epoch();
         let later = isr.iter().find(|broker| {
             let replica = recorded.get(broker);
@@ -263,7 +236,6 @@ impl PartitionBaseline {
                 .map(|replica| replica.log_end_offset)
                 .max()
                 .unwrap_or_default(),
-            truncation: truncated_end.zip(longest.map(|(broker, _)| *broker)),
             oldest_timestamp: in_sync().map(|replica| replica.oldest_timestamp).min().flatten(),
             gap: unrecorded
                 .map(BaselineGap::NotRecorded)

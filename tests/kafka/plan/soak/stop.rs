@@ -51,24 +51,33 @@ fn leader_whose_host_crashes_in_the_stop_is_not_started() {
     let script = format!("#!/bin/sh\n./hook \"$@\" || exit\n[ \"$1 $2\" != 'stop 2' ] || {{ {crash}; }}\n");
     migration.write_script("crashing-hook", &script);
     migration.plan("offline", "");
-    let load = migration.cluster.clients.start_plain_load().unwrap();
+    let mut load = migration.cluster.clients.start_plain_load().unwrap();
 
-    let output = migration.run("apply plan --hook ./crashing-hook --yes", 1);
+    for command in [
+        "rollback plan --apply --hook ./hook",
+        "apply plan --hook ./hook --yes",
+    ] {
+        let crashed = migration.run("apply plan --hook ./crashing-hook --yes", 1);
+        let output = migration.run(command, 1);
 
-    assert_contains(
-        &output,
-        "error[replica-truncated]: the replica in the ISR [2] ends at offset 0",
-    );
-    migration.assert_running(&[1, 2, 3], None);
-    let after = |text: &str, length: usize| &output.split_once(text).unwrap().1[..length];
-    let partition = format!("events-{}", after("partition events-", 1));
-    fs::remove_dir_all(log_dir("2").join(&partition)).unwrap();
-    let mut copy = Command::new("cp");
-    copy.arg("-a")
-        .arg(log_dir(after("the one on broker ", 1)).join(&partition));
-    assert!(copy.arg(log_dir("2")).status().unwrap().success());
-    migration.run("rollback plan --apply --hook ./hook", 0);
-    migration.apply();
+        for output in [&crashed, &output] {
+            assert_contains(
+                output,
+                "error[replica-truncated]: the in-sync replica on broker 2 ends at offset 0",
+            );
+        }
+        migration.assert_running(&[1, 2, 3], None);
+        let after = |text: &str| &output.split_once(text).unwrap().1[..1];
+        let partition = format!("events-{}", after("Replace its directory events-"));
+        fs::remove_dir_all(log_dir("2").join(&partition)).unwrap();
+        let mut copy = Command::new("cp");
+        copy.arg("-a")
+            .arg(log_dir(after("a copy from broker ")).join(&partition));
+        assert!(copy.arg(log_dir("2")).status().unwrap().success());
+        migration.run(command, 0);
+        load.wait_for_acknowledgement().unwrap();
+    }
+
     assert_no_loss(load);
     migration.assert_complete();
 }

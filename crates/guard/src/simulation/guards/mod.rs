@@ -104,6 +104,7 @@ impl Driver {
             | Check::Unstarted
             | Check::Programs(_)
             | Check::Capture
+            | Check::Crash(_)
             | Check::Parity
             | Check::DirectWrites
             | Check::Takeover

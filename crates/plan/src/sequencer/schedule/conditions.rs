@@ -238,6 +238,14 @@ impl Point<'_> {
         self.is_offline_procedure() && !self.run.has_checked_brokers
     }
 
+    pub(super) fn stopped_brokers(&self) -> Vec<NodeId> {
+        select(&self.all_brokers(), |id| !self.situation.is_listening(id))
+    }
+
+    pub(super) fn rolls_back_outage(&self) -> bool {
+        self.is_offline_procedure() && self.situation.is_rollback()
+    }
+
     pub(super) fn launching_brokers(&self) -> Vec<NodeId> {
         select(&self.all_brokers(), |id| {
             self.launching().iter().any(|launch| launch.node == id)

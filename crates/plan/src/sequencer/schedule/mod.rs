@@ -81,6 +81,8 @@ schedule! {
     BeforeStart:     check TopicConfigs { with_batches: bool },          Cluster, NextAction,   is_first_upgrade;
     /// In a resumed outage: the brokers' directories are still prepared.
     BeforeStart:     check Prepared(final_brokers: Vec<NodeId>),         Node,    NextAction,   relies_on_preparation;
+    /// Offline, in a rollback: no replica that a crash in the stop has shortened would be elected. A migration checks that before its confirmation.
+    BeforeStart:     check Crash(stopped_brokers: Vec<NodeId>),          Cluster, NextAction,   rolls_back_outage;
     /// The clocks of the brokers' hosts still agree with the others.
     BeforeStart:     again Clocks(launching_brokers),                    Node,    NextAction,   is_real_run;
 
