@@ -10,8 +10,15 @@ use kraft_bridge_harness::{HookedOptions, Process};
 
 use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
-/// Starts `apply`, and presses Ctrl-C after each of `texts`. Returns its output once it has exited.
-fn interrupt_after(migration: &Migration, name: &str, texts: &[&str]) -> String {
+/// A condition on the output of `apply` so far.
+type Condition<'a> = &'a dyn Fn(&str) -> bool;
+
+fn prints(text: &str) -> impl Fn(&str) -> bool {
+    move |output| output.contains(text)
+}
+
+/// Starts `apply`, and presses Ctrl-C after each of `conditions`. Returns its output once it has exited.
+fn interrupt_after(migration: &Migration, name: &str, conditions: &[Condition<'_>]) -> String {
     let arguments = format!("{APPLY} --interval 3s");
     let (command, file) = (
         migration.cluster.command(&arguments),
@@ -19,8 +26,8 @@ fn interrupt_after(migration: &Migration, name: &str, texts: &[&str]) -> String 
     );
     let mut apply = Process::start_with_stdin("apply", command, Stdio::piped(), &file).unwrap();
     let timeout = Duration::from_mins(5);
-    let interrupted = texts.iter().try_for_each(|text| {
-        apply.wait_until(timeout, |output| Ok(output.contains(text)))?;
+    let interrupted = conditions.iter().try_for_each(|condition| {
+        apply.wait_until(timeout, |output| Ok(condition(output)))?;
         apply.signal("INT")
     });
     let status = interrupted.and_then(|()| apply.wait_for_exit(timeout));
@@ -58,7 +65,7 @@ fn migration_follows_the_pace_of_the_operator() {
     let canary = migration.run(&format!("{APPLY} --limit 1"), 1);
     assert!(canary.contains("3 restarts remain") && restarts() == 1);
 
-    let paused = interrupt_after(&migration, "once.out", &["restarting broker"]);
+    let paused = interrupt_after(&migration, "once.out", &[&prints("restarting broker")]);
     assert!(paused.contains("paused at step") && !paused.contains("not ready:") && restarts() == 2);
     migration.assert_running(&[1, 2], Some("kafka-old"));
     migration.run(&format!("{APPLY} --until 15"), 1);
@@ -70,7 +77,7 @@ fn migration_follows_the_pace_of_the_operator() {
         reassign(&migration, 900),
     ];
     tools.run(&calls).unwrap();
-    let exited = interrupt_after(&migration, "throttled.out", &["bytes/s"]);
+    let exited = interrupt_after(&migration, "throttled.out", &[&prints("bytes/s")]);
     let exited = itertools::join(exited.split_whitespace(), " ");
     for expected in ["reassignment of 1 partition (moving-0)", "throttled to 900"] {
         assert!(exited.contains(expected), "expected {expected:?}");
@@ -82,10 +89,14 @@ fn migration_follows_the_pace_of_the_operator() {
     ];
     tools.run(&calls).unwrap();
 
-    let exited = interrupt_after(&migration, "twice.out", &["is not accepting", "Ctrl-C again"]);
+    let exited = interrupt_after(
+        &migration,
+        "twice.out",
+        &[&|_| restarts() == 3, &prints("Ctrl-C again")],
+    );
     assert!(exited.contains("not ready: node"));
 
-    let at_question = interrupt_after(&migration, "question.out", &["Finalize the migration?"]);
+    let at_question = interrupt_after(&migration, "question.out", &[&prints("Finalize the migration?")]);
     assert!(at_question.contains("paused at the last point of rollback"));
     migration.run(&format!("{APPLY} --yes --until levels"), 1);
     assert!(migration.run(APPLY, 1).contains("Enable the features"));
