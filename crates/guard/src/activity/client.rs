@@ -6,11 +6,9 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding};
 use kraft_bridge_protocol::text::{short_list, span};
 
-use super::signal::{Signal, Trial};
+use super::signal::{FREQUENT_MS, Signal, Trial};
 use super::{Extent, RECOVERY_MS, Subject, Tracker};
 
-/// The longest gap of a frequent client: a default commit interval.
-const FREQUENT_MS: i64 = 7_000;
 /// The number of topics that the restarted brokers must serve for each one whose silence counts as a coincidence.
 const SERVED_PER_SILENT: usize = 3;
 
@@ -89,9 +87,9 @@ impl Client<'_> {
         })
     }
 
-    /// Returns true if the current check of the `tracker` needs more samples. It waits for no signal whose limit exceeds
+    /// Returns true if a check that has lasted `check_ms` needs more samples. It waits for no signal whose limit exceeds
     /// `limit_ms`, unless only the search of its log remains.
-    pub(super) fn is_pending(&self, extent: Extent, tracker: &Tracker, limit_ms: i64) -> bool {
+    pub(super) fn is_pending(&self, extent: Extent, check_ms: i64, limit_ms: i64) -> bool {
         if self.is_between_bursts || self.stop().is_some() {
             return false;
         }
@@ -99,7 +97,7 @@ impl Client<'_> {
             .suspects()
             .map(|it| it.1)
             .filter(|it| it.limit_ms() <= limit_ms || it.has_stopped());
-        let is_loading = tracker.run.check_ms < RECOVERY_MS
+        let is_loading = check_ms < RECOVERY_MS
             && !self.is_proven()
             && self.is(|signal| signal.is_steady && !signal.recent.is_read);
         let is_due = |it: &Signal| {
@@ -107,14 +105,10 @@ impl Client<'_> {
                 && it.gap_ms <= FREQUENT_MS
                 && !(it.recent.has_moved || it.has_bursts() || it.is_overdue())
         };
-        // No gap is shorter than the distance of two samples, which is long on a large cluster.
-        let is_frequent = |signal: &Signal| {
-            signal.gap_ms <= FREQUENT_MS.max(2 * tracker.interval_ms) && !signal.has_bursts()
-        };
         match extent {
             Extent::Overdue => suspects.any(Signal::is_overdue),
             Extent::Frequent => {
-                is_loading || suspects.any(|signal| is_frequent(signal) || signal.is_overdue())
+                is_loading || suspects.any(|signal| signal.is_frequent() || signal.is_overdue())
             }
             Extent::Exposed => is_loading || suspects.any(|it| !it.has_bursts() || it.is_overdue()),
             Extent::Final => is_loading || suspects.next().is_some() || self.is(is_due),

@@ -129,7 +129,7 @@ impl Tracker {
         }
         let awaited = clients.iter().filter(|client| {
             (extent == Extent::Final || !client.is_accepted(accepted))
-                && client.is_pending(extent, self, limit_ms)
+                && client.is_pending(extent, self.run.check_ms, limit_ms)
         });
         let is_decided = self.has_stopped_clients(accepted) || self.run.check_ms >= limit_ms + RECOVERY_MS;
         names(awaited)

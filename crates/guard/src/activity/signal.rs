@@ -15,6 +15,8 @@ use super::{ESTABLISHED_MS, History, RECOVERY_MS};
 const MOVES_MIN: i64 = 4;
 /// A subject is occasional if one gap takes more than this part of the time.
 const GAP_DIVISOR: i64 = 3;
+/// The longest gap of a frequent client: a default commit interval.
+pub(super) const FREQUENT_MS: i64 = 7_000;
 /// The number of moves that a failing client can still make, with records that it has already fetched or sent.
 const LATE_MOVES: u8 = 2;
 /// The shortest silence that is unusual.
@@ -42,8 +44,11 @@ pub(super) enum Trial {
 pub(super) struct Signal {
     watched_ms: i64,
     moves: i64,
-    /// The longest gap that has ended.
+    /// The longest gap that has ended. It includes the distance to the sample that showed the move.
     pub(super) gap_ms: i64,
+    /// The same without that distance, which is long on a large or overloaded cluster.
+    #[serde(default)]
+    certain_gap_ms: i64,
     /// The longest pause in its log; `None` if this run has not searched it.
     #[serde(skip)]
     pub(super) pause_ms: Option<i64>,
@@ -99,7 +104,10 @@ impl Signal {
         recent.silence_ms += elapsed_ms;
         if reading.has_moved {
             let is_restart = recent.was_interrupted && recent.silence_ms < RECOVERY_MS;
-            self.gap_ms = self.gap_ms.max(if is_restart { 0 } else { recent.silence_ms });
+            if !is_restart {
+                self.gap_ms = self.gap_ms.max(recent.silence_ms);
+                self.certain_gap_ms = self.certain_gap_ms.max(recent.silence_ms - elapsed_ms);
+            }
             recent.gaps_ms = [recent.gaps_ms[1], (self.moves > 0).then_some(recent.silence_ms)];
             self.uninterrupted_ms = if recent.silence_ms >= burst_pause_ms && !is_restart {
                 0
@@ -128,7 +136,9 @@ impl Signal {
 
     /// Notes the end of the recording in `plan`. Its current silence is the beginning of a gap.
     pub(super) fn interrupt(&mut self) {
-        (self.gap_ms, self.may_have_finished) = (self.gap_ms.max(self.recent.silence_ms), true);
+        self.gap_ms = self.gap_ms.max(self.recent.silence_ms);
+        self.certain_gap_ms = self.certain_gap_ms.max(self.recent.silence_ms);
+        self.may_have_finished = true;
     }
 
     pub(super) fn end_silence(&mut self) {
@@ -189,6 +199,11 @@ impl Signal {
     /// Returns true if it is steady, readable and has work to do.
     pub(super) fn is_expected(&self) -> bool {
         self.is_steady && self.recent.is_read && !self.recent.is_idle
+    }
+
+    /// Returns true if it moves so often that a check can wait for it after the first restart.
+    pub(super) fn is_frequent(&self) -> bool {
+        self.certain_gap_ms < FREQUENT_MS && !self.has_bursts()
     }
 
     /// Returns true at the first sign of a pause.

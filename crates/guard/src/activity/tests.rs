@@ -366,6 +366,16 @@ fn rare_samples_hide_no_stop_at_the_first_broker() {
 }
 
 #[test]
+fn one_slow_sample_does_not_make_a_slow_topic_frequent() {
+    let mut cluster = Cluster::new(|t| [0, t / 12]);
+    (cluster.now, cluster.skipped_seconds) = (CHANGE - 600, 6);
+    cluster.tracker.begin_recording();
+    cluster.run(14);
+    cluster.skipped_seconds = 0;
+    assert_eq!(cluster.start_after(586).check(Extent::Frequent), (vec![], 2));
+}
+
+#[test]
 fn slow_topic_past_its_limit_is_awaited_between_restarts() {
     let mut cluster = Cluster::new(|t| steady(t.min(CHANGE - 1) / 10)).start();
     cluster.searchable_from = i64::MAX;

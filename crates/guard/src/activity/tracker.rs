@@ -28,9 +28,6 @@ pub struct Tracker {
     pub(super) signals: BTreeMap<Subject, Signal>,
     /// The time for which the brokers responded during the recording.
     pub(super) recorded_ms: i64,
-    /// The longest distance of two samples. Like the gaps of the signals, it never decreases.
-    #[serde(default)]
-    pub(super) interval_ms: i64,
     /// The reason why no sample of the recording was complete.
     pub(super) recording_gap: Option<String>,
     pub(super) stage: Option<Stage>,
@@ -187,7 +184,6 @@ impl Tracker {
         };
         let elapsed_ms = sample.time_ms - last_ms;
         run.check_ms += elapsed_ms;
-        self.interval_ms = self.interval_ms.max(elapsed_ms);
         if run.is_recording {
             let has_response = run.problem.is_none() || !sample.topics.is_empty();
             self.recorded_ms += if has_response { elapsed_ms } else { 0 };
