@@ -156,7 +156,7 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "check that log.dirs lists every old directory, that each disk is mounted, and that the \
             replica was not moved or renamed. Accept this blocker only if it is lost";
     ReplicaTruncated = "replica-truncated", Blocker(ByCode),
-        summary: "an in-sync replica ends below its high watermark",
+        summary: "an in-sync replica ends below its high watermark, or after a crash below another replica",
         impact: "it may be elected, and the other replicas would truncate to match it",
         fix: "restore its segments, or replace the directory with a copy of the longest replica on another \
             broker. If that still ends below the committed offset, the rest is lost: accept this blocker";
