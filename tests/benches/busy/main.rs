@@ -60,8 +60,8 @@ fn main() -> anyhow::Result<()> {
     let binary = &fs::canonicalize(options.binary)?;
     for case in options.cases {
         match case {
-            Case::Online => online(&start(binary, "online", Busy::FULL)?)?,
-            Case::Stopped => stopped(&start(binary, "online", Busy::FULL)?)?,
+            Case::Online => online(&start(binary, Busy::FULL)?)?,
+            Case::Stopped => stopped(&start(binary, Busy::FULL)?)?,
             Case::Offline => {
                 let (without, with) = (outage(binary, 0)?, outage(binary, MANY_ROUNDS)?);
                 println!(
@@ -79,8 +79,8 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Starts a cluster, and writes its plan. The directory is kept, because `apply.out` has the duration of each step.
-fn start(binary: &Path, method: &str, load: Busy) -> anyhow::Result<HookedCluster> {
+/// Starts a cluster with the topics and groups of `load`. The directory is kept, because `apply.out` has the duration of each step.
+fn start(binary: &Path, load: Busy) -> anyhow::Result<HookedCluster> {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("busy");
     if dir.exists() {
         fs::remove_dir_all(&dir)?;
@@ -93,8 +93,11 @@ fn start(binary: &Path, method: &str, load: Busy) -> anyhow::Result<HookedCluste
     let cluster = HookedCluster::start(&dir, binary, options)?;
     write_script(&dir.join("timing-hook"), TIMING_HOOK)?;
     load.create(&cluster.clients)?;
-    run(&cluster, &cluster.plan_arguments(method, &[3000])?)?;
     Ok(cluster)
+}
+
+fn plan(cluster: &HookedCluster, method: &str) -> anyhow::Result<()> {
+    run(cluster, &cluster.plan_arguments(method, &[3000])?)
 }
 
 fn online(cluster: &HookedCluster) -> anyhow::Result<()> {
@@ -106,11 +109,13 @@ fn online(cluster: &HookedCluster) -> anyhow::Result<()> {
         "--election-type preferred --all-topic-partitions",
     );
     Tools::new(KAFKA_NEWEST)?.run(&[balance])?;
+    let (result, planning) = timed(|| plan(cluster, "online"));
+    result?;
     let (result, apply) = timed(|| run(cluster, APPLY));
     result?;
     load.ensure_running()?;
     let (ratio, share) = (apply.div_duration_f64(plain), cluster.largest_leader_share()?);
-    println!("apply: {apply:.0?}; plain restarts: {plain:.0?}; ratio {ratio:.2}");
+    println!("plan: {planning:.0?}; apply: {apply:.0?}; plain restarts: {plain:.0?}; ratio {ratio:.2}");
     println!("the broker with the most leaders has {share}% of an equal share");
     Ok(())
 }
@@ -130,7 +135,9 @@ fn rolling_restart(cluster: &HookedCluster) -> anyhow::Result<()> {
 }
 
 fn stopped(cluster: &HookedCluster) -> anyhow::Result<()> {
-    let (load, mut apply) = (Busy::FULL.start(&cluster.clients)?, spawn(cluster, APPLY)?);
+    let load = Busy::FULL.start(&cluster.clients)?;
+    plan(cluster, "online")?;
+    let mut apply = spawn(cluster, APPLY)?;
     apply.wait_until(TIMEOUT, |output| {
         Ok(output.matches("restarting broker").count() == 6)
     })?;
@@ -145,7 +152,8 @@ fn stopped(cluster: &HookedCluster) -> anyhow::Result<()> {
 }
 
 fn outage(binary: &Path, rounds: usize) -> anyhow::Result<Duration> {
-    let cluster = start(binary, "offline", Busy { rounds, ..Busy::FULL })?;
+    let cluster = start(binary, Busy { rounds, ..Busy::FULL })?;
+    plan(&cluster, "offline")?;
     run(&cluster, APPLY)?;
     let time = |name| cluster.dir.join(name).metadata()?.modified();
     Ok(time("started")?.duration_since(time("stopped")?)?)
