@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_health::{BrokerMode, ClusterHealth, Phase, ReplicaCounts};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, PartitionHealth, Phase, ReplicaCounts};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::Observation;
 use kraft_bridge_protocol::NodeId;
@@ -24,6 +24,8 @@ const COLUMNS: [Column; 5] = [
 pub(super) struct BrokersStatus {
     brokers: Vec<BrokerStatus>,
     under_replicated_partitions: usize,
+    /// The partitions without a live leader.
+    offline_partitions: usize,
     next_to_restart: Option<NodeId>,
     /// The reason why no broker is safe to restart.
     restart_blocker: Option<String>,
@@ -76,9 +78,15 @@ impl BrokersStatus {
                 .next_to_restart(phase, seen.zookeeper_controller)
                 .map_err(|reason| reason.to_string()),
         };
+        let is_offline = |partition: &&PartitionHealth| {
+            partition
+                .leader
+                .is_none_or(|id| !health.brokers.contains_key(&id))
+        };
         Some(BrokersStatus {
             brokers: brokers.collect(),
             under_replicated_partitions: health.under_replicated()?,
+            offline_partitions: health.partitions.iter().flatten().filter(is_offline).count(),
             next_to_restart: next.clone().ok(),
             restart_warning: next.as_ref().ok().and_then(|id| restart_warning(health, *id)),
             restart_blocker: next.err(),
@@ -100,13 +108,20 @@ impl BrokersStatus {
             None => format!("broker {}", or_dash(self.next_to_restart)),
         };
         let under_replicated = counted(self.under_replicated_partitions, "partition", "partitions");
-        let mut sections = vec![
-            terminal.table(COLUMNS, rows),
-            terminal.fields([
-                ("under-replicated", under_replicated),
-                ("safe to restart next", next),
-            ]),
+        let mut fields = vec![
+            ("under-replicated", under_replicated),
+            ("safe to restart next", next),
         ];
+        if self.offline_partitions > 0 {
+            fields.insert(
+                0,
+                (
+                    "offline",
+                    counted(self.offline_partitions, "partition", "partitions"),
+                ),
+            );
+        }
+        let mut sections = vec![terminal.table(COLUMNS, rows), terminal.fields(fields)];
         let warning = self.restart_warning.iter().map(Diagnostic::warning);
         sections.extend(warning.map(|warning| warning.render(terminal)));
         sections.join("\n")
