@@ -12,7 +12,8 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
     UncleanShutdown = "unclean-shutdown", Warning,
         summary: "the broker was not shut down cleanly",
         impact: "if its host also crashed, it may have lost recent messages that the cluster assumes it has",
-        fix: "start it after the other brokers; Kafka recovers every log at startup, which takes a while";
+        fix: "with a plan, do not start it yourself. Without one, start it after the other brokers. Kafka recovers \
+            every log at startup, which takes a while";
     RecoveryForced = "recovery-forced", Warning,
         summary: "a failed start has left logs open, but the directory was marked as cleanly shut down",
         impact: "the marker is removed, so the next start recovers the logs, which can take long. With the marker, \
