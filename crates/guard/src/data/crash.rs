@@ -12,48 +12,78 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_node::task::ReadOffsets;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::plain_text;
 
 use super::judge::gap;
 use crate::{Context, Origin, Verdict};
 
-/// Compares the replicas of `brokers`, which were stopped in ZooKeeper mode, if one of them was not shut down cleanly.
-/// An input that cannot be read is a finding.
-pub fn check_crash(context: &mut Context<'_>, brokers: &[NodeId]) -> Verdict {
-    let findings = read(context, brokers).unwrap_or_else(|error| {
-        vec![gap(
-            "the replicas were not checked for the effects of a crash",
-            &error,
-        )]
+/// Compares the replicas of all brokers if one of those that are `stopped` in ZooKeeper mode was not shut down cleanly.
+/// An input that cannot be read is a finding, and a blocker once a crash is known.
+pub fn check_crash(context: &mut Context<'_>, stopped: &[NodeId]) -> Verdict {
+    let mut findings = Vec::new();
+    let crashed = find_crashed(context, stopped).unwrap_or_else(|error| {
+        findings.push(gap("not all brokers were checked for a crash", &error));
+        // One host that is down must not hide the crash of another.
+        let each = stopped.iter().filter_map(|id| find_crashed(context, &[*id]).ok());
+        each.flatten().collect()
     });
+    if !crashed.is_empty() {
+        findings
+            .extend(compare(context, stopped).unwrap_or_else(|error| vec![not_compared(&crashed, &error)]));
+    }
     context
         .expected
         .verdict(Origin::Check("crash".to_owned()), findings)
 }
 
-fn read(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Vec<Finding>> {
+fn find_crashed(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Vec<NodeId>> {
     let nodes = context.nodes(brokers.iter().copied())?;
-    let crashed = context.send(&nodes, |_| ReadOffsets(true))?;
-    if crashed.iter().all(|(_, offsets)| offsets.is_none()) {
-        return Ok(Vec::new());
-    }
-    let all = context.send(&nodes, |_| ReadOffsets(false))?.into_iter();
-    let offsets = all
-        .filter_map(|(node, offsets)| Some((node.id, offsets?)))
-        .collect();
-    Ok(truncated_replicas(
-        &Source::for_plan(context.plan).read()?.cluster,
-        &offsets,
+    let offsets = context.send(&nodes, |_| ReadOffsets(true))?.into_iter();
+    Ok(Vec::from_iter(
+        offsets.filter_map(|(node, offsets)| offsets.and(Some(node.id))),
     ))
 }
 
-/// Reports the partitions in which a replica outside the ISR is longer than all in it.
-fn truncated_replicas(cluster: &LegacyCluster, brokers: &BTreeMap<NodeId, BrokerOffsets>) -> Vec<Finding> {
+fn compare(context: &mut Context<'_>, stopped: &[NodeId]) -> anyhow::Result<Vec<Finding>> {
+    // After a stop that has failed, the intact replicas can be on brokers that still run.
+    let nodes = context.nodes(context.plan.manifest.brokers().map(|node| node.id))?;
+    let offsets = context.send(&nodes, |_| ReadOffsets(false))?.into_iter();
+    let offsets = offsets
+        .filter_map(|(node, offsets)| Some((node.id, offsets?)))
+        .collect();
+    let cluster = Source::for_plan(context.plan).read()?.cluster;
+    Ok(truncated_replicas(&cluster, &offsets, stopped))
+}
+
+fn not_compared(crashed: &[NodeId], error: &anyhow::Error) -> Finding {
+    let problem = format!(
+        "broker {} was not shut down cleanly, and its replicas could not be compared with the others: {}",
+        crashed.iter().join(" and broker "),
+        plain_text(error)
+    );
+    Code::ReplicaTruncated.at("brokers", problem).with_fix(
+        "do not start that broker yourself. Remove the cause, and run the command again. Accept this blocker if only \
+         the broker's process has crashed, and not its host",
+    )
+}
+
+/// Reports the partitions whose in-sync replicas are all `stopped`, and shorter than another replica.
+fn truncated_replicas(
+    cluster: &LegacyCluster,
+    brokers: &BTreeMap<NodeId, BrokerOffsets>,
+    stopped: &[NodeId],
+) -> Vec<Finding> {
     let replicas = brokers.iter().flat_map(|(broker, offsets)| {
         let replicas = offsets.replicas.iter();
         replicas.map(|replica| ((replica.topic.as_str(), replica.partition), (*broker, replica)))
     });
     let finding = |((topic, id), replicas): ((&str, _), Vec<(NodeId, &ReplicaOffsets)>)| {
         let partition = cluster.live_topic(topic)?.partitions.get(&id)?;
+        // The log of a running leader grows while it is read.
+        let is_running = |id| brokers.contains_key(&id) && !stopped.contains(&id);
+        if partition.in_sync().any(is_running) {
+            return None;
+        }
         let in_sync = replicas
             .iter()
             .filter(|(broker, _)| partition.in_sync().contains(broker));
@@ -91,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_longer_replica_of_the_same_epoch_is_reported() {
+    fn only_a_stopped_replica_that_is_shorter_in_its_epoch_is_reported() {
         let mut zookeeper = ZooKeeper::default();
         zookeeper.put(
             "/brokers/topics/t",
@@ -113,13 +143,15 @@ mod tests {
             };
             (NodeId(id), offsets)
         };
-        for (other, count) in [
-            (broker(2, 4, 11), 1),
-            (broker(2, 4, 10), 0),
-            (broker(2, 3, 11), 0),
-            (broker(3, 4, 11), 0),
+        for (other, stopped, count) in [
+            (broker(2, 4, 11), 1, 1),
+            (broker(2, 4, 11), 2, 0),
+            (broker(2, 4, 10), 1, 0),
+            (broker(2, 3, 11), 1, 0),
+            (broker(3, 4, 11), 1, 0),
         ] {
-            let found = truncated_replicas(&zookeeper.cluster(None), &[broker(1, 4, 10), other].into());
+            let brokers = [broker(1, 4, 10), other].into();
+            let found = truncated_replicas(&zookeeper.cluster(None), &brokers, &[NodeId(stopped)]);
             assert_eq!(found.len(), count, "{found:?}");
         }
     }

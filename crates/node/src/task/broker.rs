@@ -7,7 +7,7 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_health::BrokerLogs;
 use kraft_bridge_log_dir::listing::{BrokerListing, list_segments};
 use kraft_bridge_log_dir::recovery::{find_unclosed, force_recovery, is_marked_clean};
-use kraft_bridge_log_dir::{BrokerOffsets, SegmentSamples, read_logs, require_zookeeper_mode};
+use kraft_bridge_log_dir::{BrokerOffsets, SegmentSamples, read_logs};
 use kraft_bridge_observe::report_time;
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
@@ -52,10 +52,9 @@ impl Runner<'_> {
         if only_after_crash && log_dirs.iter().all(|directory| is_marked_clean(directory)) {
             return Ok(None);
         }
-        Ok(Some(BrokerOffsets::record(
+        Ok(Some(BrokerOffsets::sample(
             &self.config(Stage::Final),
             report_time()?,
-            require_zookeeper_mode,
         )?))
     }
 

@@ -64,7 +64,7 @@ steps! {
     ReadProducers = "read-producers" => Task::ReadCoordinators.row(),
     /// A running broker: list the segments of its replicas.
     ListSegments = "list-segments" => check("List the segments"),
-    /// A broker that was stopped in ZooKeeper mode: read its offsets.
+    /// A broker in ZooKeeper mode, which may be stopped: read its offsets.
     ReadOffsets = "read-offsets" => check("Read the offsets"),
     /// Online, a controller: format its directory.
     Format = "format" => change("Format the controllers")

@@ -14,6 +14,9 @@ use crate::plan::migration::{Migration, assert_no_loss};
 use crate::zookeeper::common::Writer;
 
 const APPLY: &str = "apply plan --hook ./skewed-hook --timeout 4m";
+const CRASHING_APPLY: &str = "apply plan --hook ./crashing-hook --yes";
+const ROLLBACK: &str = "rollback plan --apply --hook ./hook";
+const TRUNCATED: &str = "error[replica-truncated]: the in-sync replica on broker 2 ends at offset 0";
 const TIMEOUT: Duration = Duration::from_mins(3);
 /// Broker 1 exits first and starts first, so that it would be elected without the last records of the others. While the
 /// file `hold` exists, a stop waits, and then fails without a signal.
@@ -42,44 +45,71 @@ fn killed_stop_loses_no_record_from_2_8() {
 #[test]
 #[ignore = "soak test"]
 fn leader_whose_host_crashes_in_the_stop_is_not_started() {
-    let migration = Migration::start("plan-stop-crash", HookedOptions::new(KAFKA_3_9, 3), &[3000]);
-    let log_dir = |broker: &str| &migration.cluster.brokers[broker.parse::<usize>().unwrap() - 1].log_dir;
-    let crash = format!(
-        "cd {} && rm .kafka_cleanshutdown replication-offset-checkpoint && truncate -s 0 events-*/*.log",
-        log_dir("2").display()
-    );
-    let script = format!("#!/bin/sh\n./hook \"$@\" || exit\n[ \"$1 $2\" != 'stop 2' ] || {{ {crash}; }}\n");
-    migration.write_script("crashing-hook", &script);
-    migration.plan("offline", "");
+    let migration = start_with_crashing_hook("plan-stop-crash", "");
     let mut load = migration.cluster.clients.start_plain_load().unwrap();
 
-    for command in [
-        "rollback plan --apply --hook ./hook",
-        "apply plan --hook ./hook --yes",
-    ] {
-        let crashed = migration.run("apply plan --hook ./crashing-hook --yes", 1);
+    for command in [ROLLBACK, "apply plan --hook ./hook --yes"] {
+        assert_contains(&migration.run(CRASHING_APPLY, 1), TRUNCATED);
         let output = migration.run(command, 1);
 
-        for output in [&crashed, &output] {
-            assert_contains(
-                output,
-                "error[replica-truncated]: the in-sync replica on broker 2 ends at offset 0",
-            );
-        }
+        assert_contains(&output, TRUNCATED);
         migration.assert_running(&[1, 2, 3], None);
-        let after = |text: &str| &output.split_once(text).unwrap().1[..1];
-        let partition = format!("events-{}", after("Replace its directory events-"));
-        fs::remove_dir_all(log_dir("2").join(&partition)).unwrap();
-        let mut copy = Command::new("cp");
-        copy.arg("-a")
-            .arg(log_dir(after("a copy from broker ")).join(&partition));
-        assert!(copy.arg(log_dir("2")).status().unwrap().success());
+        copy_replica_as_printed(&migration, &output);
         migration.run(command, 0);
         load.wait_for_acknowledgement().unwrap();
     }
 
     assert_no_loss(load);
     migration.assert_complete();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn crashed_leader_is_not_started_beside_running_followers() {
+    let migration = start_with_crashing_hook(
+        "plan-stop-partial",
+        r#"case "$1 $2" in "stop "[13]) exit 1 ;; esac"#,
+    );
+    let mut load = migration.cluster.clients.start_plain_load().unwrap();
+    migration.run(CRASHING_APPLY, 1);
+
+    let output = migration.run(ROLLBACK, 1);
+
+    assert_contains(&output, TRUNCATED);
+    migration.assert_running(&[2], None);
+    migration.assert_running(&[1, 3], Some("kafka-old"));
+    assert_contains(&migration.run("status plan", 0), "\noffline ");
+    copy_replica_as_printed(&migration, &output);
+    migration.run(ROLLBACK, 0);
+    load.wait_for_acknowledgement().unwrap();
+    assert_no_loss(load);
+}
+
+/// Writes an offline plan, and a hook that begins with the line `first`. After its stop, broker 2 looks as if its host had
+/// crashed before it flushed any record.
+fn start_with_crashing_hook(name: &str, first: &str) -> Migration {
+    let migration = Migration::start(name, HookedOptions::new(KAFKA_3_9, 3), &[3000]);
+    let crash = format!(
+        "cd {} && rm -f .kafka_cleanshutdown replication-offset-checkpoint && truncate -s 0 events-*/*.log",
+        migration.cluster.brokers[1].log_dir.display()
+    );
+    let script =
+        format!("#!/bin/sh\n{first}\n./hook \"$@\" || exit\n[ \"$1 $2\" != 'stop 2' ] || {{ {crash}; }}\n");
+    migration.write_script("crashing-hook", &script);
+    migration.plan("offline", "");
+    migration
+}
+
+/// Follows the fix of `replica-truncated` for broker 2.
+fn copy_replica_as_printed(migration: &Migration, output: &str) {
+    let log_dir = |broker: &str| &migration.cluster.brokers[broker.parse::<usize>().unwrap() - 1].log_dir;
+    let after = |text: &str| &output.split_once(text).unwrap().1[..1];
+    let partition = format!("events-{}", after("Replace its directory events-"));
+    fs::remove_dir_all(log_dir("2").join(&partition)).unwrap();
+    let mut copy = Command::new("cp");
+    copy.arg("-a")
+        .arg(log_dir(after("a copy from broker ")).join(&partition));
+    assert!(copy.arg(log_dir("2")).status().unwrap().success());
 }
 
 fn kill_at_each_point(name: &str, version: &'static str) {
