@@ -127,7 +127,7 @@ impl MetadataOutput {
                 .line(
                     "next",
                     "copy zookeeper.written from the --from directory to every broker's, run `kraft-bridge \
-                     revert-broker --apply` there, and then start the brokers",
+                     step revert-broker --apply` there, and then start the brokers",
                 )
             }
             (_, None) => {
