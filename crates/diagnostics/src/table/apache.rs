@@ -17,6 +17,13 @@ macro_rules! apache { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "Apache Kafka's controllers would copy a quota or a topic config that the brokers ignore",
         impact: "the quota takes effect, or the topic's other configs can no longer be changed",
         fix: "remove it before the takeover";
+    NewTokensRejected = "new-tokens-rejected", Warning,
+        summary: "the brokers accept delegation tokens, and the plan has Apache Kafka's controllers",
+        impact: "a token that is created in dual write cannot authenticate at a broker in migration mode until \
+            that broker restarts",
+        fix: "create the tokens before the last restart in migration mode, and start no job that creates its \
+            own until all brokers run in KRaft mode",
+        note: "existing tokens remain valid";
     ChangedInTakeover = "changed-in-takeover", Warning,
         summary: "the metadata differs from the capture that was taken before the takeover",
         impact: "unless a client has made this change, Apache Kafka's copy is wrong, and so is ZooKeeper now",

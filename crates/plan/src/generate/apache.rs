@@ -1,6 +1,8 @@
 //! Chooses between the kinds of controller, and adds what only Apache Kafka's need.
 
-use kraft_bridge_config::keys::{PRINCIPAL_BUILDER_CLASS, SASL_ENABLED_MECHANISMS};
+use kraft_bridge_config::keys::{
+    DELEGATION_TOKEN_SECRET_KEY, PRINCIPAL_BUILDER_CLASS, SASL_ENABLED_MECHANISMS,
+};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::release::Release;
 
@@ -67,7 +69,16 @@ pub(super) fn choose(
             options.release
         )));
     }
+    if generated.manifest.migrates_with_apache() && generated.configs.values().any(enables_tokens) {
+        let finding = Code::NewTokensRejected.summary_at("brokers");
+        generated.findings.push(finding);
+    }
     Ok(generated)
+}
+
+fn enables_tokens(file: &Document) -> bool {
+    let secret = file.values().get(DELEGATION_TOKEN_SECRET_KEY);
+    secret.is_some_and(|secret| !secret.is_empty())
 }
 
 /// Rejects the options that contradict Apache Kafka's controllers.

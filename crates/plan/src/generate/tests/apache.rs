@@ -37,6 +37,23 @@ fn plugin_that_a_controller_needs_selects_apache() {
 }
 
 #[test]
+fn tokens_cause_a_warning_only_with_apache() {
+    for (setting, kind, warnings) in [
+        ("delegation.token.master.key=k", ControllerKind::Apache, 1),
+        ("delegation.token.secret.key=k", ControllerKind::Apache, 1),
+        ("delegation.token.secret.key=", ControllerKind::Apache, 0),
+        ("delegation.token.secret.key=k", ControllerKind::KraftBridge, 0),
+    ] {
+        let setup = Setup::new(&[&format!("{SECURED}{setting}")]).online();
+        let problems = with_kind(setup, kind)
+            .generate()
+            .problems(Code::NewTokensRejected)
+            .len();
+        assert_eq!(problems, warnings, "{setting}, {kind:?}");
+    }
+}
+
+#[test]
 fn plugins_are_in_every_file_and_the_flag_only_in_the_first() {
     let plugins = [
         "create.topic.policy.class.name=a.P",
