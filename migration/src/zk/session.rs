@@ -33,7 +33,7 @@ use crate::capture::CaptureError;
 use crate::znode::{SinkError, ZnodeSink};
 
 /// Batches in flight, and znodes per batch: enough to keep a server busy, but few enough to delay its
-/// other clients by only milliseconds.
+/// other clients by only milliseconds. ZooKeeper 3.9.7 and later limit a multi-read to 1,000 operations.
 const BATCHES_MAX: usize = 3;
 const BATCH_ZNODES: usize = 256;
 /// Servers reject requests above 1 MiB by default, and a partition's path appears twice in a request.

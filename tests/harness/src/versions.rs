@@ -22,7 +22,7 @@ pub const NEWEST_RELEASE: &str = {
 };
 
 /// The newest ZooKeeper release. `./test kafka` installs it.
-pub const ZOOKEEPER_NEWEST: &str = "3.9.6";
+pub const ZOOKEEPER_NEWEST: &str = "3.10.0";
 
 /// Returns the versions of an API that a controller of this Kafka version advertises, or `None` if it does
 /// not serve the API.

@@ -110,6 +110,11 @@ fn kafka_3_9_zookeeper_capture_matches_files() {
 
 #[test]
 fn zookeeper_3_9_capture_matches_files() {
+    assert_same_as_files(Product::Zookeeper, "3.9.7", "/kafka");
+}
+
+#[test]
+fn newest_zookeeper_capture_matches_files() {
     assert_same_as_files(Product::Zookeeper, ZOOKEEPER_NEWEST, "/kafka");
 }
 
