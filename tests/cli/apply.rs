@@ -17,7 +17,14 @@ use crate::support::{PROGRAM, kraft_bridge, names, tree};
 
 /// Writes an offline plan for a cluster that is not running, and returns its path.
 pub(crate) fn offline_plan(dir: &Path) -> PathBuf {
-    plan(dir, "offline", &[1, 2, 3]).assert().success();
+    let mut command = plan(dir, "offline", &[1, 2, 3]);
+    for id in 1..=3 {
+        // By default, each attempt to read ZooKeeper would take 18 seconds.
+        let file = dir.join(format!("{id}.properties"));
+        let text = fs::read_to_string(&file).unwrap() + "zookeeper.connection.timeout.ms=300\n";
+        fs::write(file, text).unwrap();
+    }
+    command.assert().success();
     dir.join("plan")
 }
 
