@@ -24,9 +24,9 @@ fn run_seeds(kind: SimulationKind, seeds: u64) -> Summary {
 /// A sample of the three slow tests below, for plain `cargo test`.
 #[test]
 fn first_seeds_are_safe_and_converge() {
-    run_seeds(SimulationKind::Quorum, 100);
-    run_seeds(SimulationKind::Cluster, 15);
-    run_seeds(SimulationKind::Migration, 50);
+    run_seeds(SimulationKind::Quorum, 20);
+    run_seeds(SimulationKind::Cluster, 3);
+    run_seeds(SimulationKind::Migration, 10);
 }
 
 #[test]

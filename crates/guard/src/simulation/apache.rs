@@ -178,7 +178,7 @@ fn rollback_survives_interruptions() {
 
 #[test]
 fn no_election_finalizes_before_the_confirmation() {
-    for seed in seeds(100) {
+    for seed in seeds(20) {
         let mut rng = fastrand::Rng::with_seed(seed);
         let mut scenario = if seed % 4 == 0 {
             Scenario::standard(Method::Online)

@@ -178,7 +178,7 @@ fn printed_commands_reach_the_goal_after_several_changes() {
             .map_err(|error| format!("seed {seed}, {method}, {changes:?}: {error}"))
     };
 
-    let (endings, errors): (Vec<_>, Vec<_>) = seeds(300).chain(RARE_SEEDS).map(run).partition_result();
+    let (endings, errors): (Vec<_>, Vec<_>) = seeds(30).chain(RARE_SEEDS).map(run).partition_result();
 
     assert!(
         errors.is_empty(),

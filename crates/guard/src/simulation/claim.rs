@@ -48,7 +48,7 @@ impl Cluster {
 fn run_that_is_killed_in_the_stop_resumes_or_rolls_back() {
     use StopPoint::{Claimed, Shrunk, ShrunkOneIsr, Signalled};
     let points = [Claimed, ShrunkOneIsr, Shrunk, Signalled];
-    for (point, recovery, is_manual, seed) in itertools::iproduct!(points, GOALS, [false, true], seeds(5)) {
+    for (point, recovery, is_manual, seed) in itertools::iproduct!(points, GOALS, [false, true], seeds(1)) {
         let mut driver = Driver::new(&Scenario::standard(Method::Offline), seed);
         driver.kill_in_stop = Some(point);
         assert_eq!(driver.run(Goal::Migrate), Ok(None));

@@ -6,7 +6,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use super::runs::{GOALS, METHODS, REVERT, migrated};
+use super::runs::{GOALS, METHODS, REVERT, migrated, sample};
 
 /// Kills a run of `goal` before and after each action, and compares the dry run of each recovery with its real run.
 fn compare_everywhere(base: &Driver, goal: Goal, recoveries: &[Goal]) {
@@ -15,7 +15,8 @@ fn compare_everywhere(base: &Driver, goal: Goal, recoveries: &[Goal]) {
     let is_action = |index: &usize| matches!(whole.effects[*index], Effect::Execute(_));
     let actions = (base.effects.len()..whole.effects.len()).filter(is_action);
     // The effect after an action records its success.
-    for (index, &recovery) in itertools::iproduct!(actions.flat_map(|index| [index, index + 2]), recoveries) {
+    let kills = actions.flat_map(|index| [index, index + 2]);
+    for (index, &recovery) in sample(itertools::iproduct!(kills, recoveries)) {
         let mut real = base.clone();
         real.kills.push(index);
         assert_eq!(real.run(goal), Ok(None));

@@ -2,12 +2,13 @@
 
 use std::num::NonZeroUsize;
 
+use itertools::iproduct;
 use kraft_bridge_health::Parallel;
 use kraft_bridge_plan::Method;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
 
 use super::driver::{Driver, Fault};
-use super::runs::{GOALS, seeds};
+use super::runs::{GOALS, sample, seeds};
 use super::{CONTROLLERS, Scenario};
 
 pub(super) fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -> (Driver, Ending) {
@@ -28,30 +29,16 @@ pub(super) fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -
 /// Interrupts a run of `base` at each effect and at each action, from those of `first` on.
 fn interrupt_everywhere(base: &Driver, first: &Driver, recoveries: &[Goal]) {
     let (whole, _) = assert_completes(base.clone(), Goal::RollBack, "the run without faults");
-    // The kinds of controller share most steps.
-    let stride = if base.cluster.manifest.migrates_with_apache() && seeds(0).is_empty() {
-        13
-    } else {
-        1
-    };
-    for &recovery in recoveries {
-        // A kill after an effect is a kill before the next one.
-        for index in (first.effects.len()..whole.effects.len()).step_by(stride) {
-            let mut driver = base.clone();
-            driver.kills.push(index);
-            assert_completes(driver, recovery, "a kill");
-        }
-        for index in first.actions..whole.actions {
-            for fault in Fault::ALL
-                .into_iter()
-                .skip(index % stride.min(Fault::ALL.len()))
-                .step_by(stride)
-            {
-                let mut driver = base.clone();
-                driver.faults.insert(index, fault);
-                assert_completes(driver, recovery, "a fault");
-            }
-        }
+    // A kill after an effect is a kill before the next one.
+    for (index, &recovery) in sample(iproduct!(first.effects.len()..whole.effects.len(), recoveries)) {
+        let mut driver = base.clone();
+        driver.kills.push(index);
+        assert_completes(driver, recovery, "a kill");
+    }
+    for (index, fault, &recovery) in sample(iproduct!(first.actions..whole.actions, Fault::ALL, recoveries)) {
+        let mut driver = base.clone();
+        driver.faults.insert(index, fault);
+        assert_completes(driver, recovery, "a fault");
     }
 }
 
@@ -124,7 +111,7 @@ pub(super) fn run_random_cluster(seed: u64) -> Driver {
 
 #[test]
 fn random_clusters_survive_several_faults_and_another_attempt() {
-    for seed in seeds(200) {
+    for seed in seeds(30) {
         run_random_cluster(seed);
     }
 }

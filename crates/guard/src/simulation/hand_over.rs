@@ -85,7 +85,7 @@ fn resumed_run_keeps_the_activity_from_before_the_migration() {
 
 #[test]
 fn hand_over_survives_faults_in_any_topology() {
-    for seed in seeds(200) {
+    for seed in seeds(20) {
         let mut rng = fastrand::Rng::with_seed(seed);
         let mut scenario = Scenario::random(&mut rng);
         scenario.manifest.keeps_controllers = false;

@@ -13,16 +13,16 @@ use super::runs::METHODS;
 use super::{CONTROLLERS, Scenario};
 
 fn assert_detected(scenario: &Scenario, mutate: impl Fn(&mut Mutant), expected: &Violation) {
-    let violations = (0..20).map(|seed| {
+    let mut others = Vec::new();
+    for seed in 0..20 {
         let mut driver = Driver::new(scenario, seed);
         mutate(&mut driver.mutant);
-        driver.complete(Goal::Migrate).err()
-    });
-    let violations: Vec<Violation> = violations.flatten().collect();
-    assert!(
-        violations.contains(expected),
-        "{expected:?} is not in {violations:?}"
-    );
+        match driver.complete(Goal::Migrate) {
+            Err(violation) if violation == *expected => return,
+            result => others.extend(result.err()),
+        }
+    }
+    panic!("{expected:?} is not in {others:?}");
 }
 
 fn partitions(observation: &mut Observation) -> impl Iterator<Item = &mut PartitionHealth> {

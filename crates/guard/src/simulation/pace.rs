@@ -10,7 +10,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use super::runs::{METHODS, REVERT, migrated, throughout_each_run};
+use super::runs::{METHODS, REVERT, migrated, sample, throughout_each_run};
 
 impl Driver {
     fn stops(&self) -> usize {
@@ -126,11 +126,8 @@ fn interruption_completes_the_restart_and_begins_no_other() {
         base.effects.clear();
         let mut whole = base.clone();
         whole.finish(goal);
-        for index in whole
-            .effects
-            .iter()
-            .positions(|effect| matches!(effect, Effect::Execute(_) | Effect::Confirm(_)))
-        {
+        let is_point = |effect: &Effect| matches!(effect, Effect::Execute(_) | Effect::Confirm(_));
+        for index in sample(whole.effects.iter().positions(is_point)) {
             let (mut driver, mut killed) = (base.clone(), base.clone());
             (driver.interrupt_after, killed.kills) = (Some(index), vec![index + 1]);
             killed.run(goal).unwrap();

@@ -15,7 +15,7 @@ use super::change::Change;
 use super::cluster::Topic;
 use super::driver::{Driver, Fault};
 use super::faults::assert_completes;
-use super::runs::{GOALS, seeds};
+use super::runs::{GOALS, sample, seeds};
 use super::{CONTROLLERS, Scenario};
 
 /// Returns a run with `--parallel rack` on three racks, with rack-aware replicas except for `misplaced`.
@@ -56,6 +56,7 @@ impl Driver {
 }
 
 #[test]
+#[ignore = "slow: ./test simulation"]
 fn ninety_brokers_take_6_rounds_instead_of_270() {
     for (parallel, is_direct, rounds) in [("rack", true, 6), ("10", true, 18), ("1", false, 270)] {
         let mut driver = racked(90, None, 1);
@@ -166,7 +167,7 @@ fn log_recovery_of_one_broker_does_not_delay_its_batch() {
 #[test]
 fn restart_of_racks_survives_every_fault() {
     // The first 20 actions include two rolling restarts.
-    for (index, fault, recovery) in iproduct!(0..20, Fault::ALL, GOALS) {
+    for (index, fault, recovery) in sample(iproduct!(0..20, Fault::ALL, GOALS)) {
         let mut driver = racked(6, None, 1);
         driver.faults.insert(index, fault);
         assert_completes(driver, recovery, "a fault");
@@ -182,7 +183,7 @@ fn batches_follow_the_assignment_while_brokers_fail() {
         Change::NodeCrashes,
         Change::Throttle,
     ];
-    for seed in seeds(100) {
+    for seed in seeds(10) {
         let mut rng = fastrand::Rng::with_seed(seed);
         let misplaced = Topic::new(&rng.choose_multiple(1..=9, 3), rng.usize(1..=2));
         let mut driver = racked(9, Some(misplaced), seed);

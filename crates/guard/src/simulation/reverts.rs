@@ -12,7 +12,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::{Driver, Fault, RUNS_MAX};
-use super::runs::{METHODS, REVERT, migrated};
+use super::runs::{METHODS, REVERT, migrated, sample};
 
 const RELEASE: ZkRelease = ZkRelease::NEWEST;
 const REVERTED: Ending = Ending::Reverted { release: RELEASE };
@@ -84,7 +84,7 @@ fn interrupt_everywhere(base: &Driver, goal: Goal, recovery: Goal) {
         driver.faults.insert(index, fault);
         drivers.push(driver);
     }
-    for mut driver in drivers {
+    for mut driver in sample(drivers) {
         if complete(&mut driver, goal, recovery) != Some(REVERTED) {
             assert_eq!(complete(&mut driver, REVERT, REVERT), Some(REVERTED));
         }
@@ -126,7 +126,7 @@ fn start_order_of_a_check_survives_every_interruption() {
     ];
     for (mut base, goal, point) in cases {
         base.guards.transactions.exposed_at = Some(point);
-        for index in 0.. {
+        for index in sample(0..) {
             let mut driver = base.clone();
             driver.kills.push(index);
             if driver.run(goal) != Ok(None) {

@@ -1,5 +1,6 @@
 //! The runs and assertions that the tests share.
 
+use std::env;
 use std::ops::Range;
 
 use itertools::Itertools;
@@ -16,9 +17,20 @@ pub(super) const METHODS: [Method; 2] = [Method::Offline, Method::Online];
 pub(super) const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];
 pub(super) const REVERT: Goal = Goal::Revert(ZkRelease::NEWEST);
 
-/// Returns the seeds of a random test. Set `SEQUENCER_SEEDS` for a longer run.
-pub(super) fn seeds(default: u64) -> Range<u64> {
-    0..std::env::var("SEQUENCER_SEEDS").map_or(default, |seeds| seeds.parse().unwrap())
+/// The variable with the number of seeds of a full run, which also omits no case. `./test sequencer` sets it.
+const SEEDS: &str = "SEQUENCER_SEEDS";
+/// The distance of the cases in a sample. It is a prime, so that a sample has each kind of fault and each goal.
+const STRIDE: usize = 13;
+
+/// Returns the seeds of a random test: `sampled` of them, except in a full run.
+pub(super) fn seeds(sampled: u64) -> Range<u64> {
+    0..env::var(SEEDS).map_or(sampled, |seeds| seeds.parse().unwrap())
+}
+
+/// Returns a sample of the `cases`, or all of them in a full run.
+pub(super) fn sample<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    let stride = if env::var_os(SEEDS).is_some() { 1 } else { STRIDE };
+    cases.into_iter().step_by(stride)
 }
 
 pub(super) fn migrated(scenario: &Scenario) -> Driver {
@@ -128,10 +140,9 @@ impl Driver {
     }
 }
 
-/// Calls `test` with the driver before a migration, a rollback and a revert of each method, and with the indexes of
-/// that run's effects: every seventh, or all with `SEQUENCER_SEEDS`.
+/// Calls `test` with the driver before a migration, a rollback and a revert of each method, and with a [`sample`] of the
+/// indexes of that run's effects.
 pub(super) fn throughout_each_run(mut test: impl FnMut(Driver, Goal, usize)) {
-    let stride = if seeds(0).is_empty() { 7 } else { 1 };
     for scenario in METHODS.map(Scenario::standard) {
         for (base, goal) in [
             (Driver::new(&scenario, 1), Goal::Migrate),
@@ -140,7 +151,7 @@ pub(super) fn throughout_each_run(mut test: impl FnMut(Driver, Goal, usize)) {
         ] {
             let mut whole = base.clone();
             whole.assert_reaches(goal);
-            for index in (base.effects.len()..whole.effects.len()).step_by(stride) {
+            for index in sample(base.effects.len()..whole.effects.len()) {
                 test(base.clone(), goal, index);
             }
         }

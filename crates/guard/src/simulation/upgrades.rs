@@ -10,6 +10,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
+use super::runs::sample;
 
 const UPGRADES: [Upgrade; 4] = [
     Upgrade::None,
@@ -193,7 +194,7 @@ fn stalled_leader_is_restarted_even_if_the_run_is_killed() {
                 continue;
             };
             repairs += 1;
-            for kill in index..whole.effects.len().min(index + 30) {
+            for kill in sample(index..whole.effects.len().min(index + 30)) {
                 let mut driver = stalled.clone();
                 driver.kills = vec![kill];
                 assert_eq!(driver.run(goal), Ok(None));
