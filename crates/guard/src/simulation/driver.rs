@@ -344,6 +344,7 @@ impl Driver {
             6 => observation.unreachable.append(&mut observation.listening),
             _ => {}
         }
+        self.cluster.restarts.is_blind = observation.listening.is_empty();
         observation.add_states(Ok(self.cluster.states()));
         if let Some(mutate) = self.mutant.observations {
             mutate(&mut observation);

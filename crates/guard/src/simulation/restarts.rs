@@ -24,6 +24,8 @@ pub(super) struct RestartModel {
     pub(super) is_watched: bool,
     /// True if every lookup finds another process.
     pub(super) is_looping: bool,
+    /// True if the last observation has shown no node. A run does not wait for a node that it has never seen up.
+    pub(super) is_blind: bool,
     /// The brokers whose failed start has left logs open.
     pub(super) unclosed: BTreeSet<NodeId>,
     /// The node that restarts during the first sleep or check from this index in the effects on.
@@ -136,6 +138,7 @@ impl Driver {
         let index = self.effects.len();
         if let Some((_, node)) = self.cluster.restarts.next.take_if(|it| it.0 < index)
             && self.cluster.is_up(node)
+            && !self.cluster.restarts.is_blind
             && !self.position().down.contains(&node)
         {
             let cluster = &mut self.cluster;
