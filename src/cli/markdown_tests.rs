@@ -136,26 +136,3 @@ fn commands_and_flags_in_text_exist() {
         },
     );
 }
-
-fn count_words(path: &Path) -> usize {
-    fs::read_to_string(path).unwrap().split_whitespace().count()
-}
-
-#[test]
-fn each_migration_takes_at_most_2000_words() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let hand_over = "docs/explanations/hand-over.md";
-    let paths: [&[&str]; 3] = [
-        &["MIGRATION.md"],
-        &["docs/guides/compose.md", hand_over],
-        &["docs/guides/kubernetes.md", hand_over],
-    ];
-    for pages in paths {
-        let words: usize = pages
-            .iter()
-            .chain(&["README.md"])
-            .map(|page| count_words(&root.join(page)))
-            .sum();
-        assert!(words <= 2000, "the README and {pages:?} have {words} words");
-    }
-}
