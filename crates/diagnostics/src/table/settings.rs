@@ -100,9 +100,9 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     SettingsNotChecked = "settings-not-checked", Blocker(ByCode),
         summary: "the value that a node runs with is unknown",
         impact: "a restart could shorten the retention or weaken the security without notice",
-        fix: "start the node if it is down, grant the plan's client DescribeConfigs on the cluster, and run the \
-            node tasks as root or as Kafka's user. Otherwise, compare this file with the node's by hand, and \
-            accept this blocker",
+        fix: "if the node is down, start it, but not a broker that an offline migration has begun to stop. Grant \
+            the plan's client DescribeConfigs on the cluster, and run the node tasks as root or as Kafka's user. \
+            Otherwise, compare this file with the node's by hand, and accept this blocker",
         note: "it is no blocker for keys that concern neither retention nor security, or in `plan`, which does \
             not run on the nodes' hosts",
         is_inconclusive: true,
