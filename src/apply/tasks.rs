@@ -96,7 +96,8 @@ impl<'a> Driver<'a> {
             | Task::ReadCoordinators
             | Task::ReadProducers
             | Task::ListSegments
-            | Task::ReadOffsets
+            | Task::IsMarkedClean
+            | Task::ReadLogEnds
             | Task::SetMarker
             | Task::ExportLog
             | Task::FindProcess

@@ -35,6 +35,7 @@ mod group_log;
 mod groups;
 mod journal;
 pub mod listing;
+pub mod log_ends;
 mod offsets;
 mod offsets_file;
 mod old_batches;

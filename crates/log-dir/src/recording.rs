@@ -27,33 +27,10 @@ impl BrokerOffsets {
         time: Timestamp,
         check: fn(&LogDir) -> Result<(), BrokerDirError>,
     ) -> Result<BrokerOffsets, BrokerDirError> {
-        BrokerOffsets::record_with(config, time, |path| {
-            if DirLock::is_held(path)? {
-                return Err(BrokerDirError::Locked(path.to_owned()));
-            }
-            scan(path, check)
-        })
-    }
-
-    /// Like [`BrokerOffsets::record`], but the ZooKeeper-mode broker may be running. The result is then exact only for the
-    /// partitions that receive no records.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a directory cannot be read, or has run in KRaft mode.
-    pub fn sample(config: &Path, time: Timestamp) -> Result<BrokerOffsets, BrokerDirError> {
-        BrokerOffsets::record_with(config, time, |path| scan(path, require_zookeeper_mode))
-    }
-
-    fn record_with(
-        config: &Path,
-        time: Timestamp,
-        scan: impl Fn(&Path) -> Result<LogDir, BrokerDirError>,
-    ) -> Result<BrokerOffsets, BrokerDirError> {
         let properties = Properties::load(config, &View::LOCAL)?;
         let paths = log_dirs(&properties)?;
         let _owner = act_as_owner(&paths).map_err(FileError::at(config, "access its log directories"))?;
-        let directories = paths.iter().map(|path| scan(path));
+        let directories = paths.iter().map(|path| scan(path, check));
         let directories = directories
             .collect::<Result<Vec<_>, _>>()
             .map_err(|error| BrokerDirError::Configured(config.to_owned(), Box::new(error)))?;
@@ -103,6 +80,9 @@ pub fn require_zookeeper_mode(directory: &LogDir) -> Result<(), BrokerDirError> 
 }
 
 fn scan(path: &Path, check: fn(&LogDir) -> Result<(), BrokerDirError>) -> Result<LogDir, BrokerDirError> {
+    if DirLock::is_held(path)? {
+        return Err(BrokerDirError::Locked(path.to_owned()));
+    }
     let mut directory = LogDir {
         path: path.to_owned(),
         ..LogDir::default()

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_log_dir::{BrokerOffsets, ReplicaOffsets};
+use kraft_bridge_log_dir::log_ends::LogEnd;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_node::task::ReadOffsets;
+use kraft_bridge_node::task::{IsMarkedClean, ReadLogEnds};
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::{NodeId, Offset};
 use kraft_bridge_terminal::plain_text;
 
 use super::judge::gap;
@@ -38,21 +38,19 @@ pub fn check_crash(context: &mut Context<'_>, stopped: &[NodeId]) -> Verdict {
 
 fn find_crashed(context: &mut Context<'_>, brokers: &[NodeId]) -> anyhow::Result<Vec<NodeId>> {
     let nodes = context.nodes(brokers.iter().copied())?;
-    let offsets = context.send(&nodes, |_| ReadOffsets(true))?.into_iter();
+    let marks = context.send(&nodes, |_| IsMarkedClean)?.into_iter();
     Ok(Vec::from_iter(
-        offsets.filter_map(|(node, offsets)| offsets.and(Some(node.id))),
+        marks.filter(|(_, is_clean)| !is_clean).map(|(node, _)| node.id),
     ))
 }
 
 fn compare(context: &mut Context<'_>, stopped: &[NodeId]) -> anyhow::Result<Vec<Finding>> {
     // After a stop that has failed, the intact replicas can be on brokers that still run.
     let nodes = context.nodes(context.plan.manifest.brokers().map(|node| node.id))?;
-    let offsets = context.send(&nodes, |_| ReadOffsets(false))?.into_iter();
-    let offsets = offsets
-        .filter_map(|(node, offsets)| Some((node.id, offsets?)))
-        .collect();
+    let ends = context.send(&nodes, |_| ReadLogEnds)?.into_iter();
+    let ends = ends.map(|(node, ends)| (node.id, ends)).collect();
     let cluster = Source::for_plan(context.plan).read()?.cluster;
-    Ok(truncated_replicas(&cluster, &offsets, stopped))
+    Ok(truncated_replicas(&cluster, &ends, stopped))
 }
 
 fn not_compared(crashed: &[NodeId], error: &anyhow::Error) -> Finding {
@@ -67,36 +65,36 @@ fn not_compared(crashed: &[NodeId], error: &anyhow::Error) -> Finding {
     )
 }
 
-/// Reports the partitions whose in-sync replicas are all `stopped`, and shorter than another replica.
+/// Reports the partitions whose in-sync replicas are all `stopped`, and lack records that another replica has.
 fn truncated_replicas(
     cluster: &LegacyCluster,
-    brokers: &BTreeMap<NodeId, BrokerOffsets>,
+    brokers: &BTreeMap<NodeId, Vec<LogEnd>>,
     stopped: &[NodeId],
 ) -> Vec<Finding> {
-    let replicas = brokers.iter().flat_map(|(broker, offsets)| {
-        let replicas = offsets.replicas.iter();
-        replicas.map(|replica| ((replica.topic.as_str(), replica.partition), (*broker, replica)))
+    let replicas = brokers.iter().flat_map(|(broker, ends)| {
+        ends.iter()
+            .map(|end| ((end.topic.as_str(), end.partition), (*broker, end)))
     });
-    let finding = |((topic, id), replicas): ((&str, _), Vec<(NodeId, &ReplicaOffsets)>)| {
+    let missing = LogEnd::default();
+    let finding = |((topic, id), replicas): ((&str, _), Vec<(NodeId, &LogEnd)>)| {
         let partition = cluster.live_topic(topic)?.partitions.get(&id)?;
+        let in_sync = Vec::from_iter(partition.in_sync().filter(|broker| brokers.contains_key(broker)));
         // The log of a running leader grows while it is read.
-        let is_running = |id| brokers.contains_key(&id) && !stopped.contains(&id);
-        if partition.in_sync().any(is_running) {
+        if !in_sync.iter().all(|broker| stopped.contains(broker)) {
             return None;
         }
-        let in_sync = replicas
-            .iter()
-            .filter(|(broker, _)| partition.in_sync().contains(broker));
-        let (elected, own) = in_sync.max_by_key(|(_, replica)| replica.log_end_offset)?;
-        // The records of an earlier leader may never have been committed.
-        let current = replicas.iter().filter(|(broker, replica)| {
-            partition.replicas.contains(broker) && replica.leader_epoch >= own.leader_epoch
-        });
-        let (source, longest) = current.max_by_key(|(_, replica)| replica.log_end_offset)?;
-        let (end, longest_end) = (own.log_end_offset, longest.log_end_offset);
-        (end < longest_end).then(|| {
+        let replicas = BTreeMap::from_iter(replicas);
+        let end_on = |broker: NodeId| (broker, replicas.get(&broker).copied().unwrap_or(&missing));
+        let (elected, own) = in_sync
+            .into_iter()
+            .map(end_on)
+            .max_by_key(|(_, end)| end.offset)?;
+        let others = partition.replicas.iter().copied().map(end_on);
+        let (source, longest) = others.max_by_key(|(_, other)| shared_end(own, other))?;
+        (own.offset < shared_end(own, longest)).then(|| {
             let problem = format!(
-                "the in-sync replica on broker {elected} ends at offset {end}, but the one on broker {source} at {longest_end}"
+                "the in-sync replica on broker {elected} ends at offset {}, but the one on broker {source} at {}",
+                own.offset, longest.offset
             );
             let fix = format!(
                 "do not start broker {elected} yourself. Replace its directory {topic}-{id} with a copy from broker \
@@ -113,15 +111,33 @@ fn truncated_replicas(
         .collect()
 }
 
+/// Returns the end of the records in `other` that `own` has had too. An earlier leader's last records may never have been
+/// committed.
+fn shared_end(own: &LogEnd, other: &LogEnd) -> Offset {
+    match own.epoch {
+        Some((epoch, start)) if other.epoch.is_none_or(|(last, _)| last < epoch) => other.offset.min(start),
+        _ => other.offset,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use kraft_bridge_migration::online::rollback_preview::ZooKeeper;
-    use kraft_bridge_protocol::{LeaderEpoch, Offset};
+    use kraft_bridge_protocol::LeaderEpoch;
 
     use super::*;
 
+    fn log(epoch: i32, epoch_start: i64, end: i64) -> Vec<LogEnd> {
+        vec![LogEnd {
+            topic: "t".to_owned(),
+            offset: Offset(end),
+            epoch: Some((LeaderEpoch(epoch), Offset(epoch_start))),
+            ..LogEnd::default()
+        }]
+    }
+
     #[test]
-    fn only_a_stopped_replica_that_is_shorter_in_its_epoch_is_reported() {
+    fn only_a_stopped_replica_that_has_lost_records_is_reported() {
         let mut zookeeper = ZooKeeper::default();
         zookeeper.put(
             "/brokers/topics/t",
@@ -130,29 +146,24 @@ mod tests {
         );
         let state = br#"{"leader":1,"leader_epoch":5,"isr":[1]}"#;
         zookeeper.put("/brokers/topics/t/partitions/0/state", state, 0);
-        let broker = |id, epoch, end| {
-            let replica = ReplicaOffsets {
-                topic: "t".to_owned(),
-                leader_epoch: Some(LeaderEpoch(epoch)),
-                log_end_offset: Offset(end),
-                ..ReplicaOffsets::default()
-            };
-            let offsets = BrokerOffsets {
-                replicas: vec![replica],
-                ..BrokerOffsets::default()
-            };
-            (NodeId(id), offsets)
-        };
-        for (other, stopped, count) in [
-            (broker(2, 4, 11), 1, 1),
-            (broker(2, 4, 11), 2, 0),
-            (broker(2, 4, 10), 1, 0),
-            (broker(2, 3, 11), 1, 0),
-            (broker(3, 4, 11), 1, 0),
+        for (case, own, (broker, other), stopped, count) in [
+            ("shorter", log(4, 0, 10), (2, log(4, 0, 11)), 1, 1),
+            ("missing", Vec::new(), (2, log(4, 0, 11)), 1, 1),
+            (
+                "shorter than its epoch's start",
+                log(4, 11, 10),
+                (2, log(3, 0, 11)),
+                1,
+                1,
+            ),
+            ("an uncommitted record", log(4, 10, 10), (2, log(3, 0, 11)), 1, 0),
+            ("equal", log(4, 0, 10), (2, log(4, 0, 10)), 1, 0),
+            ("running", log(4, 0, 10), (2, log(4, 0, 11)), 2, 0),
+            ("not assigned", log(4, 0, 10), (3, log(4, 0, 11)), 1, 0),
         ] {
-            let brokers = [broker(1, 4, 10), other].into();
+            let brokers = [(NodeId(1), own), (NodeId(broker), other)].into();
             let found = truncated_replicas(&zookeeper.cluster(None), &brokers, &[NodeId(stopped)]);
-            assert_eq!(found.len(), count, "{found:?}");
+            assert_eq!(found.len(), count, "{case}: {found:?}");
         }
     }
 }

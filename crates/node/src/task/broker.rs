@@ -6,9 +6,9 @@ use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_health::BrokerLogs;
 use kraft_bridge_log_dir::listing::{BrokerListing, list_segments};
+use kraft_bridge_log_dir::log_ends::{LogEnd, read_log_ends};
 use kraft_bridge_log_dir::recovery::{find_unclosed, force_recovery, is_marked_clean};
-use kraft_bridge_log_dir::{BrokerOffsets, SegmentSamples, read_logs};
-use kraft_bridge_observe::report_time;
+use kraft_bridge_log_dir::{SegmentSamples, read_logs};
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
 use serde::{Deserialize, Serialize};
@@ -47,15 +47,13 @@ impl Runner<'_> {
         Ok(read_logs(&self.load(Stage::Final)?.log_dirs, true)?)
     }
 
-    pub(super) fn read_offsets(&self, only_after_crash: bool) -> anyhow::Result<Option<BrokerOffsets>> {
+    pub(super) fn is_marked_clean(&self) -> anyhow::Result<bool> {
         let log_dirs = self.load(Stage::Final)?.log_dirs;
-        if only_after_crash && log_dirs.iter().all(|directory| is_marked_clean(directory)) {
-            return Ok(None);
-        }
-        Ok(Some(BrokerOffsets::sample(
-            &self.config(Stage::Final),
-            report_time()?,
-        )?))
+        Ok(log_dirs.iter().all(|directory| is_marked_clean(directory)))
+    }
+
+    pub(super) fn read_log_ends(&self) -> anyhow::Result<Vec<LogEnd>> {
+        Ok(read_log_ends(&self.load(Stage::Final)?.log_dirs)?)
     }
 
     pub(super) fn force_recovery(&mut self) -> anyhow::Result<()> {

@@ -1,8 +1,8 @@
 //! The input, the output and the function of each task. The sequencer's step table describes their purposes.
 
 use kraft_bridge_health::BrokerLogs;
-use kraft_bridge_log_dir::BrokerOffsets;
 use kraft_bridge_log_dir::listing::BrokerListing;
+use kraft_bridge_log_dir::log_ends::LogEnd;
 use kraft_bridge_plan::sequencer::{RevertTask, Task};
 use kraft_bridge_protocol::Timestamp;
 use serde::de::DeserializeOwned;
@@ -62,7 +62,8 @@ tasks! {
     ReadCoordinators = ReadCoordinators: read_coordinators() -> BrokerLogs;
     ReadProducers = ReadProducers: read_producers() -> BrokerLogs;
     ListSegments = ListSegments: list_segments() -> Option<BrokerListing>;
-    ReadOffsets = ReadOffsets: read_offsets(only_after_crash: bool) -> Option<BrokerOffsets>;
+    IsMarkedClean = IsMarkedClean: is_marked_clean() -> bool;
+    ReadLogEnds = ReadLogEnds: read_log_ends() -> Vec<LogEnd>;
     Format = Format: format() -> ();
     Join = Join: join(may_format: bool) -> Content;
     ForceRecovery = ForceRecovery: force_recovery() -> ();

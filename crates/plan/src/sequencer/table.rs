@@ -64,8 +64,10 @@ steps! {
     ReadProducers = "read-producers" => Task::ReadCoordinators.row(),
     /// A running broker: list the segments of its replicas.
     ListSegments = "list-segments" => check("List the segments"),
-    /// A broker in ZooKeeper mode, which may be stopped: read its offsets.
-    ReadOffsets = "read-offsets" => check("Read the offsets"),
+    /// A stopped broker: look for the markers of a clean shutdown.
+    IsMarkedClean = "is-marked-clean" => check("Check the shutdown"),
+    /// A broker, which may be running: read where its logs end.
+    ReadLogEnds = "read-log-ends" => check("Read the ends of the logs"),
     /// Online, a controller: format its directory.
     Format = "format" => change("Format the controllers")
         .details("Their log directories must be empty."),

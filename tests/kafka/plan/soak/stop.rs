@@ -1,6 +1,7 @@
 //! Failures in the stop without a controller: of `apply` at each point, and of a broker's host.
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
@@ -76,9 +77,19 @@ fn crashed_leader_is_not_started_beside_running_followers() {
     let output = migration.run(ROLLBACK, 1);
 
     assert_contains(&output, TRUNCATED);
+    assert_contains(&migration.run("status plan", 0), "\noffline ");
+    let replica = copy_replica_as_printed(&migration, &output);
+    let segment = replica.join("00000000000000000000.log");
+    let mut bytes = fs::read(&segment).unwrap();
+    *bytes.last_mut().unwrap() ^= 1;
+    fs::write(&segment, bytes).unwrap();
+    assert_contains(&migration.run(ROLLBACK, 1), "error[replica-truncated]");
+    fs::remove_dir_all(&replica).unwrap();
+    assert_contains(&migration.run(ROLLBACK, 1), TRUNCATED);
     migration.assert_running(&[2], None);
     migration.assert_running(&[1, 3], Some("kafka-old"));
-    assert_contains(&migration.run("status plan", 0), "\noffline ");
+
+    fs::create_dir(&replica).unwrap();
     copy_replica_as_printed(&migration, &output);
     migration.run(ROLLBACK, 0);
     load.wait_for_acknowledgement().unwrap();
@@ -100,8 +111,8 @@ fn start_with_crashing_hook(name: &str, first: &str) -> Migration {
     migration
 }
 
-/// Follows the fix of `replica-truncated` for broker 2.
-fn copy_replica_as_printed(migration: &Migration, output: &str) {
+/// Follows the fix of `replica-truncated` for broker 2, and returns the replica's directory.
+fn copy_replica_as_printed(migration: &Migration, output: &str) -> PathBuf {
     let log_dir = |broker: &str| &migration.cluster.brokers[broker.parse::<usize>().unwrap() - 1].log_dir;
     let after = |text: &str| &output.split_once(text).unwrap().1[..1];
     let partition = format!("events-{}", after("Replace its directory events-"));
@@ -110,6 +121,7 @@ fn copy_replica_as_printed(migration: &Migration, output: &str) {
     copy.arg("-a")
         .arg(log_dir(after("a copy from broker ")).join(&partition));
     assert!(copy.arg(log_dir("2")).status().unwrap().success());
+    log_dir("2").join(partition)
 }
 
 fn kill_at_each_point(name: &str, version: &'static str) {
