@@ -12,19 +12,14 @@ use rustix::fs::{CWD, Mode, mkfifoat};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use crate::plan::{CAPTURE, plan};
+use crate::plan::{CAPTURE, plan_on};
 use crate::support::{PROGRAM, kraft_bridge, names, tree};
 
 /// Writes an offline plan for a cluster that is not running, and returns its path.
 pub(crate) fn offline_plan(dir: &Path) -> PathBuf {
-    let mut command = plan(dir, "offline", &[1, 2, 3]);
-    for id in 1..=3 {
-        // By default, each attempt to read ZooKeeper would take 18 seconds.
-        let file = dir.join(format!("{id}.properties"));
-        let text = fs::read_to_string(&file).unwrap() + "zookeeper.connection.timeout.ms=300\n";
-        fs::write(file, text).unwrap();
-    }
-    command.assert().success();
+    // A run polls its hosts, and a resolver can take seconds for each name that does not exist.
+    let hosts = ["127.0.9.1", "127.0.9.2", "127.0.9.3", "127.0.9.4", "127.0.9.5"];
+    plan_on(dir, "offline", &[1, 2, 3], hosts).assert().success();
     dir.join("plan")
 }
 

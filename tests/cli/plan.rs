@@ -13,19 +13,33 @@ const JAAS: &str = "KafkaServer { org.apache.kafka.common.security.scram.ScramLo
                     username=\"broker\" password=\"made-up-password\"; };";
 
 /// Writes the file of one of the capture's three brokers.
-fn broker(dir: &Path, id: u8) -> PathBuf {
+fn broker(dir: &Path, id: u8, host: &str) -> PathBuf {
     let text = fs::read_to_string("fixtures/captures/kafka-2.8.2.properties").unwrap();
     let text = text
         .replace("broker.id=1", &format!("broker.id={id}"))
-        .replace("127.0.0.1:38281", &format!("b{id}.invalid:9092"))
-        .replace("127.0.0.1:46589", &format!("b{id}.invalid:9094"));
+        .replace("127.0.0.1:38281", &format!("{host}:9092"))
+        .replace("127.0.0.1:46589", &format!("{host}:9094"));
     let file = dir.join(format!("{id}.properties"));
-    fs::write(&file, text).unwrap();
+    // By default, each attempt to read ZooKeeper would take 18 seconds.
+    fs::write(&file, text + "zookeeper.connection.timeout.ms=300\n").unwrap();
     file
 }
 
 /// Returns a command that writes a plan for these brokers to `dir/plan`.
 pub(crate) fn plan(dir: &Path, method: &str, brokers: &[u8]) -> Command {
+    let hosts = [
+        "b1.invalid",
+        "b2.invalid",
+        "b3.invalid",
+        "c1.invalid",
+        "c2.invalid",
+    ];
+    plan_on(dir, method, brokers, hosts)
+}
+
+/// Like [`plan`], with the hosts of the three brokers, and two for the controllers.
+pub(crate) fn plan_on(dir: &Path, method: &str, brokers: &[u8], hosts: [&str; 5]) -> Command {
+    let [.., first, second] = hosts;
     fs::write(dir.join("jaas.conf"), JAAS).unwrap();
     let mut command = kraft_bridge();
     command
@@ -40,12 +54,16 @@ pub(crate) fn plan(dir: &Path, method: &str, brokers: &[u8]) -> Command {
         ])
         .args([
             "--controller",
-            "3000@c1.invalid:9093,3001@c1.invalid:9094",
+            &format!("3000@{first}:9093,3001@{first}:9094"),
             "--controller",
-            "3002@c2.invalid:9093",
+            &format!("3002@{second}:9093"),
         ])
         .arg("--broker-config")
-        .args(brokers.iter().map(|id| broker(dir, *id)))
+        .args(
+            brokers
+                .iter()
+                .map(|id| broker(dir, *id, hosts[usize::from(*id) - 1])),
+        )
         .arg("--controller-log-dir")
         .arg(dir.join("controllers/{id}"))
         .arg("--zookeeper-jaas")

@@ -13,7 +13,7 @@ fn plan_with_an_invalid_host_is_not_loaded() {
     let dir = tempfile::tempdir().unwrap();
     let plan = offline_plan(dir.path());
     let manifest = fs::read_to_string(plan.join("plan.json")).unwrap();
-    for (valid, invalid) in [("c2.invalid\"", "{{ c2 }}\""), ("c2.invalid:", "-v:")] {
+    for (valid, invalid) in [("127.0.9.5\"", "{{ c2 }}\""), ("127.0.9.5:", "-v:")] {
         fs::write(plan.join("plan.json"), manifest.replace(valid, invalid)).unwrap();
         for command in ["apply", "rollback", "revert"] {
             let (code, text) = run(command, &plan, &[]);
