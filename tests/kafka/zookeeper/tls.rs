@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use kraft_bridge_config::ClientTls;
 use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind, StorePassword};
-use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port, keystore};
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble};
@@ -47,7 +46,8 @@ fn start_tls(
         ],
         ..ZookeeperOptions::default()
     };
-    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &server);
+    // The Maven artifact of ZooKeeper 3.10.0 does not depend on Netty, which TLS needs.
+    let server = start(Product::Zookeeper, "3.9.7", &server);
     Writer::open(&server.zookeeper.address).fill("", 20);
     (server, options(&format!("127.0.0.1:{port}")))
 }
