@@ -46,7 +46,7 @@ pub(super) struct Signal {
     moves: i64,
     /// The longest gap that has ended. It includes the distance to the sample that showed the move.
     pub(super) gap_ms: i64,
-    /// The same without that distance, which is long on a large or overloaded cluster.
+    /// The longest gap without that distance, which is long on a large or overloaded cluster.
     #[serde(default)]
     certain_gap_ms: i64,
     /// The longest pause in its log; `None` if this run has not searched it.
