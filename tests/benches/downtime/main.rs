@@ -66,7 +66,8 @@ struct Producer(Process);
 
 fn main() -> anyhow::Result<()> {
     let options = Options::parse();
-    println!("| executor | one shutdown and one start | `apply` | ratio |\n|---|--:|--:|--:|");
+    println!("| executor | one shutdown and one start | longest wait | ratio | second-longest wait |");
+    println!("|---|--:|--:|--:|--:|");
     for (&executor, _) in options.executors.iter().cartesian_product(0..options.runs.get()) {
         // Use a real disk: /tmp may be a tmpfs.
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
@@ -87,10 +88,10 @@ fn main() -> anyhow::Result<()> {
             .sorted()
             .nth(RESTARTS / 2)
             .context("there was no restart")?;
-        let wait = migrate(&*cluster, &mut producer)?;
+        let (longest, second) = migrate(&*cluster, &mut producer)?;
         println!(
-            "| {executor:?} | {baseline:.1?} | {wait:.1?} | {:.2} |",
-            wait.div_duration_f64(baseline)
+            "| {executor:?} | {baseline:.1?} | {longest:.1?} | {:.2} | {second:.1?} |",
+            longest.div_duration_f64(baseline)
         );
     }
     Ok(())
@@ -107,20 +108,19 @@ fn restart(cluster: &dyn Cluster, producer: &mut Producer) -> anyhow::Result<Dur
     started.map(|()| shutdown + start)
 }
 
-/// Returns the longest wait of the producer during the migration, including any hand-over.
-fn migrate(cluster: &dyn Cluster, producer: &mut Producer) -> anyhow::Result<Duration> {
+/// Returns the two longest waits of the producer during the migration. A hand-over can cause one of them.
+fn migrate(cluster: &dyn Cluster, producer: &mut Producer) -> anyhow::Result<(Duration, Duration)> {
     let [plan, executor] = cluster.arguments()?;
     producer.wait_for_sends(SETTLING_SENDS)?;
     run(&mut cluster.kraft_bridge(&plan))?;
     let sent = producer.waits()?.len();
     run(&mut cluster.kraft_bridge(&format!("apply plan --yes --watch 1s --interval 0s {executor}")))?;
     producer.wait_for_sends(1)?;
-    producer
-        .waits()?
-        .into_iter()
-        .skip(sent)
-        .max()
-        .context("no send was acknowledged")
+    let waits = producer.waits()?.into_iter().skip(sent);
+    waits
+        .k_largest(2)
+        .collect_tuple()
+        .context("fewer than two sends were acknowledged")
 }
 
 impl Producer {
