@@ -1,4 +1,4 @@
-# Lints and plain ./test run on every push. The Kafka tests run on merge.
+# The lints, ./test and the exhaustive tests run on every push. The Kafka tests run on merge.
 name: CI
 
 on:
@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [./test check, ./test]
+        command: [./test check, ./test, ./test exhaustive]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:

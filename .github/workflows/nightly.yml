@@ -20,7 +20,7 @@ jobs:
       matrix:
         # SHARDS in ./test lists them.
         shards:
-          - gssapi simulation sequencer
+          - gssapi simulation
           - soak-{1..4}
           - soak-{5..8}
           - soak-{9..12}

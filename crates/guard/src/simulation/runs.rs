@@ -17,7 +17,7 @@ pub(super) const METHODS: [Method; 2] = [Method::Offline, Method::Online];
 pub(super) const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];
 pub(super) const REVERT: Goal = Goal::Revert(ZkRelease::NEWEST);
 
-/// The variable with the number of seeds of a full run, which also omits no case. `./test sequencer` sets it.
+/// The variable with the number of seeds of a full run, which also omits no case. `./test simulation` sets it.
 const SEEDS: &str = "SEQUENCER_SEEDS";
 /// The distance of the cases in a sample. It is a prime, so that a sample has each kind of fault and each goal.
 const STRIDE: usize = 13;
