@@ -47,7 +47,8 @@ pub(crate) struct Apply {
     until: Option<String>,
     /// Record the activity of the clients for at least this long before the first restart. Topics
     /// and groups that move four times in it are checked afterwards. Online, this includes the
-    /// duration of `plan`, if that has ended less than ten minutes ago.
+    /// duration of the last `plan` or `rehearse`, if that has ended less than ten minutes ago
+    /// and has seen the same clients.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = WATCH, env = "KRAFT_BRIDGE_WATCH")]
     watch: Duration,
     #[command(flatten)]

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{bail, ensure};
 use clap::Args;
+use kraft_bridge_guard::activity::PlanRecording;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::{Plan, Program};
 use kraft_bridge_protocol::text::short_list;
@@ -50,16 +51,24 @@ pub(crate) struct Rehearse {
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
+        // With `--checked`, the calling kraft-bridge records.
+        let recording = (!self.checked).then(|| PlanRecording::begin(&plan)).flatten();
+        let outcome = self.rehearse(&plan, out)?;
+        recording.map_or(Ok(()), |recording| recording.save(&plan))?;
+        Ok(outcome)
+    }
+
+    fn rehearse(self, plan: &Plan, out: &mut Output) -> anyhow::Result<Outcome> {
         let (mut homes, mut unpacked) = (self.kafka_home, Vec::new());
-        let placement = Placement::load(&plan)?;
+        let placement = Placement::load(plan)?;
         if let Placement::Containers(deployment) = &placement {
             ensure!(
                 homes.is_empty(),
                 "this plan is rehearsed in its target image; remove --kafka-home"
             );
-            return rehearse_in_container(&plan, deployment, self.trust_plugins, out);
+            return rehearse_in_container(plan, deployment, self.trust_plugins, out);
         }
-        let plugins = short_list(node_plugins(&plan)?);
+        let plugins = short_list(node_plugins(plan)?);
         ensure!(
             plugins.is_empty() || self.trust_plugins,
             "the rehearsal would run copies of the brokers' plugins on this host: {plugins}; add \
@@ -71,7 +80,7 @@ impl Rehearse {
             let bridge = plan.has_plugins_on_bridge().then_some(Program::KafkaBridge);
             for program in [Program::KafkaNew].into_iter().chain(bridge) {
                 let directory = tempfile::tempdir()?;
-                homes.push(fleet.unpack(&plan, program, directory.path())?);
+                homes.push(fleet.unpack(plan, program, directory.path())?);
                 unpacked.push(directory);
             }
         }
@@ -88,10 +97,10 @@ impl Rehearse {
             .unwrap_or(Release::V3_9.line());
         let earlier = earlier.iter().map(|home| Installation::find(home, oldest));
         let earlier = earlier.collect::<anyhow::Result<Vec<_>>>()?;
-        if !self.checked && !is_clear(&plan, out)? {
+        if !self.checked && !is_clear(plan, out)? {
             return Ok(Outcome::ProblemsFound);
         }
-        let report = rehearse(&plan, &kafka, &earlier, self.trust_plugins, &mut |check| {
+        let report = rehearse(plan, &kafka, &earlier, self.trust_plugins, &mut |check| {
             if out.is_json() { Ok(()) } else { out.print(check) }
         })?;
         out.print(&report)?;

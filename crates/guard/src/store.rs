@@ -13,7 +13,7 @@
 //! node-ID.listeners.json           a broker's listeners before its last stop
 //! last-data-check.json             the result of the last data check
 //! client-activity.json             the activity of the clients
-//! planned-activity.json            the part of it that `plan` has recorded
+//! planned-activity.json            the part of it that `plan` or `rehearse` has recorded
 //! ```
 //!
 //! [`Plan::last_settings`] has the settings of a node before its last stop.

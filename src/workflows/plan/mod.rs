@@ -37,7 +37,7 @@ use kraft_bridge_plan::generate::{
 };
 use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_plan::zookeeper::has_loopback;
-use kraft_bridge_plan::{Method, Plan, RunningConfig};
+use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
 use kraft_bridge_site::containers::{Gateway, Location};
@@ -127,11 +127,7 @@ pub(crate) fn create_plan(
     let (generated, adopted_in) = (new.generated, new.adopted_in);
     plan.manifest.accepted = request.accepted;
     let is_live = request.from.is_none();
-    let records_clients = is_live && plan.manifest.method == Method::Online;
-    // The report has the error if the client's file is invalid.
-    let recording = records_clients
-        .then(|| PlanRecording::begin(&plan).ok())
-        .flatten();
+    let recording = is_live.then(|| PlanRecording::begin(&plan)).flatten();
     let source = request.from.map(|from| Source::new(from, &plan.view));
     let mut report = check_plan_with(&plan, source, &[]).with_context(|| {
         format!(

@@ -111,6 +111,7 @@ fn online(cluster: &HookedCluster) -> anyhow::Result<()> {
     Tools::new(KAFKA_NEWEST)?.run(&[balance])?;
     let (result, planning) = timed(|| plan(cluster, "online"));
     result?;
+    run(cluster, &cluster.rehearse_arguments()?)?;
     let (result, apply) = timed(|| run(cluster, APPLY));
     result?;
     load.ensure_running()?;

@@ -5,8 +5,8 @@ use std::thread;
 use std::time::Duration;
 
 use kraft_bridge_network::clock::{Clock, pause, wall};
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Extent, Goal, Next};
+use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::Timestamp;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -28,13 +28,13 @@ pub(crate) type SharedTracker = Arc<Mutex<Tracker>>;
 /// The clients that a recording begins with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
-    /// Those that a recent `plan` has recorded. Those of an earlier run may have finished since.
+    /// Those that a recent `plan` or `rehearse` has recorded. Those of an earlier run may have finished since.
     New,
     /// Those of the earlier runs, whose restarts may have stopped them.
     Continued,
 }
 
-/// The recording that `plan` makes during its checks, so that `apply` needs a shorter one.
+/// The recording that `plan` and `rehearse` make while they run, so that `apply` needs a shorter one.
 pub struct PlanRecording(SharedTracker);
 
 /// The stored result of a [`PlanRecording`].
@@ -45,16 +45,16 @@ pub(crate) struct PlannedActivity {
 }
 
 impl PlanRecording {
-    /// Begins to sample the clients.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the plan's client properties are invalid.
-    pub fn begin(plan: &Plan) -> anyhow::Result<PlanRecording> {
-        sample(plan, Tracker::after_plan(None)).map(PlanRecording)
+    /// Begins to sample the clients. Returns `None` for an offline plan, and if the plan's client properties are invalid,
+    /// which the check of the plan reports.
+    pub fn begin(plan: &Plan) -> Option<PlanRecording> {
+        if plan.manifest.method != Method::Online {
+            return None;
+        }
+        sample(plan, Tracker::after_plan(None)).ok().map(PlanRecording)
     }
 
-    /// Saves the samples so far, unless they are incomplete. Does not wait for any.
+    /// Replaces the stored recording with the samples so far, unless they are incomplete. Does not wait for any.
     ///
     /// # Errors
     ///
@@ -113,9 +113,8 @@ pub fn record(context: &mut Context<'_>, watch: Duration) -> anyhow::Result<()> 
     if rest >= REPORT_INTERVAL {
         (context.report_wait)("the activity of the clients is being recorded (--watch)".to_owned());
     }
-    let is_short = || {
-        clock.elapsed() < rest || progress().1 < samples_min || tracker.lock().awaits_planned_client(watch)
-    };
+    let is_short =
+        || clock.elapsed() < rest || progress().1 < samples_min || tracker.lock().needs_own_recording(watch);
     while is_short() && !(context.is_interrupted)() {
         pause(POLL_INTERVAL);
     }

@@ -55,7 +55,7 @@ pub(super) struct Signal {
     /// The time for which it had moved without a pause between bursts, at its last move.
     #[serde(default)]
     uninterrupted_ms: i64,
-    /// True if only `plan` has seen it move.
+    /// True if only `plan` or `rehearse` has seen it move.
     #[serde(default)]
     pub(super) may_have_finished: bool,
     /// True if it moved regularly before the restarts.
@@ -134,7 +134,7 @@ impl Signal {
         self.uninterrupted_ms = self.uninterrupted_ms.max(logged_ms);
     }
 
-    /// Notes the end of the recording in `plan`. Its current silence is the beginning of a gap.
+    /// Notes the end of the recording in `plan` or `rehearse`. Its current silence is the beginning of a gap.
     pub(super) fn interrupt(&mut self) {
         self.gap_ms = self.gap_ms.max(self.recent.silence_ms);
         self.certain_gap_ms = self.certain_gap_ms.max(self.recent.silence_ms);

@@ -409,11 +409,7 @@ fn recording_of_plan_counts_for_the_clients_that_are_still_active() {
     cluster.tracker.mark_steady();
 
     assert_eq!(cluster.tracker.recording(), Some((31_000, 3)));
-    let is_awaited = |seconds| {
-        cluster
-            .tracker
-            .awaits_planned_client(Duration::from_secs(seconds))
-    };
+    let is_awaited = |seconds| cluster.tracker.needs_own_recording(Duration::from_secs(seconds));
     assert!(is_awaited(30) && !is_awaited(2));
     let steady = cluster
         .tracker
@@ -532,4 +528,19 @@ fn rollback_continues_but_knows_that_a_client_has_stopped() {
 
     assert_eq!([migration.next, rollback.next], [Next::Pause, Next::Continue]);
     assert!(cluster.tracker.has_stopped_clients(&[]));
+}
+
+#[test]
+fn recording_of_plan_is_enough_only_if_no_client_has_begun_since() {
+    for (began, is_enough) in [(0, true), (CHANGE - 50, false)] {
+        let mut cluster = Cluster::new(steady).topic(move |t| steady(t.max(began)));
+        (cluster.now, cluster.tracker) = (CHANGE - 130, Tracker::after_plan(None));
+        cluster.run(31);
+
+        (cluster.now, cluster.tracker) = (CHANGE - 5, Tracker::after_plan(Some(cluster.tracker.for_apply())));
+        cluster.run(3);
+
+        let needs_own = cluster.tracker.needs_own_recording(Duration::from_secs(30));
+        assert_eq!(needs_own, !is_enough, "the second topic began at {began}");
+    }
 }

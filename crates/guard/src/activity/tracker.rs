@@ -40,8 +40,10 @@ pub struct Tracker {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Run {
     is_recording: bool,
-    /// The part of the recording that `plan` has made, in which a new client cannot have been seen.
+    /// The part of the recording that `plan` or `rehearse` has made, in which a new client cannot have been seen.
     planned_ms: i64,
+    /// The number of main subjects that have moved in that part.
+    planned_subjects: usize,
     restarted: BTreeSet<NodeId>,
     readings: Readings,
     samples: u64,
@@ -62,16 +64,17 @@ impl Tracker {
         }
     }
 
-    /// Creates a tracker that is recording, and that continues the recording of `plan`, if there is one.
+    /// Creates a tracker that is recording, and that continues a [`PlanRecording`](super::PlanRecording), if there is one.
     pub(super) fn after_plan(planned: Option<Tracker>) -> Tracker {
         let mut tracker = planned.unwrap_or_default();
         let recorded_ms = tracker.recorded_ms;
         tracker.begin_recording();
         (tracker.recorded_ms, tracker.run.planned_ms) = (recorded_ms, recorded_ms);
+        tracker.run.planned_subjects = tracker.main_signals().count();
         tracker
     }
 
-    /// Returns the copy that `plan` stores for [`Tracker::after_plan`].
+    /// Returns the copy that is stored for [`Tracker::after_plan`].
     pub(super) fn for_apply(&self) -> Tracker {
         let mut tracker = self.clone();
         tracker.signals.values_mut().for_each(Signal::interrupt);
@@ -95,15 +98,18 @@ impl Tracker {
             .then_some((self.recorded_ms, self.run.samples))
     }
 
-    /// Returns true if only `plan` has seen a client so far, and this run has recorded for less than `watch` itself.
-    pub(super) fn awaits_planned_client(&self, watch: Duration) -> bool {
+    /// Returns true if this run has seen other clients than the stored recording, and has recorded for less than `watch` itself.
+    pub(super) fn needs_own_recording(&self, watch: Duration) -> bool {
         let own = Duration::from_millis((self.recorded_ms - self.run.planned_ms).unsigned_abs());
-        let mut signals = self.signals.iter();
+        let has_other_clients = self.main_signals().count() > self.run.planned_subjects
+            || self.main_signals().any(|signal| signal.may_have_finished);
         // The recorded time does not advance while no broker responds.
-        own < watch
-            && self.run.planned_ms > 0
-            && self.run.problem.is_none()
-            && signals.any(|(subject, signal)| subject.is_main() && signal.may_have_finished)
+        own < watch && self.run.planned_ms > 0 && self.run.problem.is_none() && has_other_clients
+    }
+
+    fn main_signals(&self) -> impl Iterator<Item = &Signal> {
+        let main = self.signals.iter().filter(|(subject, _)| subject.is_main());
+        main.map(|(_, signal)| signal)
     }
 
     /// Notes the clients that were steady in the recording so far. They must remain active.

@@ -17,7 +17,10 @@ fn killed_apply_resumes_and_upgrades_after_finalization() {
     };
     let migration = Migration::start("plan-online-2.8", options, &[3000]);
     migration.plan("online", "--upgrade-after-finalize");
+    let recording = migration.cluster.dir.join("plan/state/planned-activity.json");
+    let of_plan = std::fs::read(&recording).ok();
     migration.rehearse();
+    assert_ne!(Some(std::fs::read(&recording).unwrap()), of_plan);
     let load = migration.cluster.clients.start_load().unwrap();
 
     kill_apply_in_dual_write(&migration);
