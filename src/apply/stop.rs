@@ -131,12 +131,8 @@ impl Claim {
         let result = runtime.block_on(async {
             let (mut before, mut decoder) = (Decoder::new(), Decoder::new());
             reader.read_nodes(&mut before).await?;
-            if !before
-                .cluster()
-                .running_brokers()
-                .iter()
-                .eq(brokers.iter().sorted())
-            {
+            let registered = before.cluster().running_brokers();
+            if !registered.iter().eq(brokers.iter().sorted()) {
                 return Ok(false);
             }
             let client = EnsembleClient::open_for_stop(*options, sets_acls).await?;

@@ -39,9 +39,9 @@ impl Tracker {
         };
         let silent = clients.iter_mut().filter(may_pause).collect_vec();
         if silent.len() * SERVED_PER_SILENT <= served {
-            silent
-                .into_iter()
-                .for_each(|client| client.is_between_bursts = true);
+            for client in silent {
+                client.is_between_bursts = true;
+            }
         }
         clients
     }

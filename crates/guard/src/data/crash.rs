@@ -28,8 +28,10 @@ pub fn check_crash(context: &mut Context<'_>, stopped: &[NodeId]) -> Verdict {
         each.flatten().collect()
     });
     if !crashed.is_empty() {
-        findings
-            .extend(compare(context, stopped).unwrap_or_else(|error| vec![not_compared(&crashed, &error)]));
+        match compare(context, stopped) {
+            Ok(truncated) => findings.extend(truncated),
+            Err(error) => findings.push(not_compared(&crashed, &error)),
+        }
     }
     context
         .expected
