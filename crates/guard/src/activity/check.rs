@@ -110,12 +110,15 @@ pub fn record(context: &mut Context<'_>, watch: Duration) -> anyhow::Result<()> 
     let (tracker, clock) = (track(context, Some(recording))?, Clock::start());
     let progress = || tracker.lock().recording().unwrap_or_default();
     let rest = watch.saturating_sub(Duration::from_millis(progress().0.unsigned_abs()));
-    if rest >= REPORT_INTERVAL {
-        (context.report_wait)("the activity of the clients is being recorded (--watch)".to_owned());
-    }
     let is_short =
         || clock.elapsed() < rest || progress().1 < samples_min || tracker.lock().needs_own_recording(watch);
+    let mut is_reported = false;
     while is_short() && !(context.is_interrupted)() {
+        // Other clients than those of the stored recording can prolong the wait beyond `rest`.
+        if !is_reported && rest.max(clock.elapsed()) >= REPORT_INTERVAL {
+            (context.report_wait)("the activity of the clients is being recorded (--watch)".to_owned());
+            is_reported = true;
+        }
         pause(POLL_INTERVAL);
     }
     if context.expected.goal == Goal::Migrate {
