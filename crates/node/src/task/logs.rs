@@ -111,7 +111,7 @@ impl Logs {
         logs.filter_map(|(name, text)| Some((name, text.ok()?))).collect()
     }
 
-    /// Reads the entries of the node's unit, or else the output of its user's services.
+    /// Reads the entries of the node's unit, or else the output of its user's services that have exited.
     fn read_journal(&self, since: i64) -> io::Result<String> {
         let filter = match (&self.unit, rustix::process::geteuid().as_raw()) {
             (Some(unit), _) => vec![format!("--unit={unit}")],
@@ -120,12 +120,49 @@ impl Logs {
         };
         let _root = act_as_root()?;
         let output = Command::new("journalctl")
-            .args(["--quiet", "--output=cat", "--lines=1000"])
+            .args(["--quiet", "--output=json", "--all", "--lines=1000"])
             .arg(format!("--since=@{}.{:03}", since / 1000, since % 1000))
             .args(filter)
             .output()?;
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        // A controller and a broker on one host often have the same user.
+        let is_foreign = |pid: u32| self.unit.is_none() && Path::new(&format!("/proc/{pid}")).exists();
+        journal_text(&output.stdout, is_foreign)
     }
+}
+
+/// An entry of `journalctl --output=json`.
+#[derive(Deserialize)]
+struct JournalEntry {
+    #[serde(rename = "MESSAGE")]
+    message: Option<JournalMessage>,
+    #[serde(rename = "_PID")]
+    pid: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum JournalMessage {
+    Text(String),
+    /// A message with control characters, or with invalid UTF-8.
+    Bytes(Vec<u8>),
+}
+
+/// Returns the messages of these entries, except those of foreign processes.
+fn journal_text(json: &[u8], is_foreign: impl Fn(u32) -> bool) -> io::Result<String> {
+    let mut text = String::new();
+    for entry in serde_json::Deserializer::from_slice(json).into_iter() {
+        let JournalEntry { message, pid } = entry?;
+        if pid.and_then(|pid| pid.parse().ok()).is_some_and(&is_foreign) {
+            continue;
+        }
+        match message {
+            Some(JournalMessage::Text(line)) => text += &line,
+            Some(JournalMessage::Bytes(line)) => text += &String::from_utf8_lossy(&line),
+            None => continue,
+        }
+        text.push('\n');
+    }
+    Ok(text)
 }
 
 impl LogFile {
@@ -205,6 +242,15 @@ pub(crate) fn unit(groups: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn journal_omits_the_output_of_foreign_processes() {
+        let json = br#"{"MESSAGE":"meta.properties is missing","_PID":"7"}
+            {"MESSAGE":"Node 3001 disconnected","_PID":"8"}
+            {"MESSAGE":[111,107,255],"_UID":"0"}"#;
+        let text = journal_text(json, |pid| pid == 8).unwrap();
+        assert_eq!(text, "meta.properties is missing\nok\u{fffd}\n");
+    }
 
     #[test]
     fn log_is_read_from_its_position_and_not_through_a_link() {
