@@ -31,10 +31,10 @@ pub enum ServeError {
         /// The metadata log directory.
         path: PathBuf,
     },
-    /// The directory was never formatted.
+    /// The directory was never formatted, or has lost its contents.
     #[error(
-        "{} is missing; format the directory first with kraft-bridge format, kraft-bridge migrate or \
-         kafka-storage format",
+        "{} is missing; if the controller is new, format the directory first with kraft-bridge format, kraft-bridge \
+         migrate or kafka-storage format. If the directory has lost its contents, see docs/guides/troubleshooting.md",
         path.display()
     )]
     NotFormatted {
