@@ -163,8 +163,7 @@ impl<'a> Summary<'a> {
         let services =
             "disable the services of the controllers, and those that start the brokers in KRaft mode";
         let hosts = self.deliverables.as_ref().and_then(|it| it.hosts.as_ref());
-        let units =
-            "if your configuration management has the units of the migration, take them from the hosts again";
+        let units = "the units have changed; replace any copies in your configuration management with those on the hosts";
         let next = [management, services.to_owned()].into_iter();
         let result = format!("the cluster runs Kafka {release} in ZooKeeper mode");
         let headline = if self.stopped_groups.is_empty() {

@@ -228,7 +228,7 @@ impl Situation<'_> {
         });
         if !exited.is_empty() {
             let warning = format!(
-                "no response from {}; stopping it before the next start",
+                "stopping {} before the next start, because there is no response",
                 named(noun, &exited)
             );
             return Ok(Some(Decision::Execute(Action::Stop(exited), vec![warning])));
