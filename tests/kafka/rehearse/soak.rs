@@ -111,7 +111,7 @@ fn assert_intermediate_file_is_validated(cluster: &HookedCluster) {
         fs::read_to_string(&path).unwrap() + "replica.fetch.wait.max.ms=99000\n",
     )
     .unwrap();
-    assert!(run(cluster, "", 0).contains("Kafka 3.9 reads; add another --kafka-home"));
+    assert!(run(cluster, "", 0).contains("not rehearsed: the intermediate files that Kafka 3.9 reads"));
 
     let options = format!("--json --kafka-home {}", kafka_home(KAFKA_3_9).unwrap().display());
     let report = serde_json::from_str(&run(cluster, &options, 1)).unwrap();
