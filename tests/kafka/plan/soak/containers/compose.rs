@@ -94,6 +94,7 @@ fn tls_brokers_migrate_online_after_a_rollback() {
     let traffic = Traffic::start(&host, "first-attempt", &writers);
     let original = host.read_public("compose.yaml");
     assert_contains(&host.kraft_bridge(PLAN_ONLINE, 0), "cp-kafka:8.");
+    host.rehearse_online();
 
     // One broker then runs the new release in KRaft mode, and two run the old one.
     assert_contains(

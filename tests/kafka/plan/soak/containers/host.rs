@@ -118,6 +118,13 @@ impl Host {
         (status.code(), output)
     }
 
+    /// Rehearses an online plan, which must record the activity of the clients.
+    pub(super) fn rehearse_online(&self) {
+        self.shell("rm -f plan/state/planned-activity.json");
+        self.kraft_bridge("rehearse plan", 0);
+        self.shell("grep -q '\"moves\"' plan/state/planned-activity.json");
+    }
+
     /// Returns the log of the runs of the plan `plan`, which is empty before the first one.
     pub(super) fn run_log(&self) -> String {
         let path = self.dir.join("project/plan/state/logs/runs.log");

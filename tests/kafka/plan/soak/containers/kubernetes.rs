@@ -29,6 +29,7 @@ fn sasl_set_migrates_online_while_pods_are_deleted() {
     let claims = host.run(CLAIMS);
     let traffic = Traffic::start(&host, "migration", &["send", "change"]);
     host.kraft_bridge("plan --statefulset kafka --method online --output plan", 0);
+    host.rehearse_online();
 
     let seed =
         std::env::var("DELETION_SEED").map_or_else(|_| fastrand::u64(..), |seed| seed.parse().unwrap());
