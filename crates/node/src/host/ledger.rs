@@ -327,10 +327,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// Removes all marks of a unit.
-    pub(super) fn unmark(&mut self, unit: &str) -> anyhow::Result<()> {
+    /// Removes the marks of a unit from the files that match.
+    pub(super) fn unmark(&mut self, unit: &str, matches: impl Fn(&Path) -> bool) -> anyhow::Result<()> {
         if let Some(entry) = self.units.get_mut(unit) {
-            for path in std::mem::take(&mut entry.marked) {
+            for path in entry.marked.extract_if(.., |path| matches(path)) {
                 superseded::set(&path, "")?;
             }
         }

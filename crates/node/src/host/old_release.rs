@@ -204,14 +204,25 @@ impl Definition {
 
     /// Returns the files in the old release that the node's `variables` replace, each with the path of its copy.
     pub(super) fn replaced_files(&self, variables: &Variables) -> BTreeMap<PathBuf, PathBuf> {
+        let named = BTreeSet::from_iter(variables.values().flat_map(|value| absolute_paths(value)));
+        self.copied_files(|copy| named.contains(copy))
+    }
+
+    /// Returns true for a file that the broker read from the old release, and that another release reads from a copy.
+    pub(super) fn is_input_in_old_release(&self, path: &Path) -> bool {
+        self.copied_files(|_| true).contains_key(path)
+    }
+
+    /// Returns the files of the inputs whose copies match, each with the path of its copy. An input can be an entry
+    /// of a class path.
+    fn copied_files(&self, matches: impl Fn(&Path) -> bool) -> BTreeMap<PathBuf, PathBuf> {
         let mut files = BTreeMap::new();
         let Some(release) = self.old_release() else {
             return files;
         };
-        let named = BTreeSet::from_iter(variables.values().flat_map(|value| absolute_paths(value)));
         for place in release.places.values() {
             if let Place::Copy(inside) = place
-                && named.contains(self.copy_of(inside).as_path())
+                && matches(&self.copy_of(inside))
             {
                 for source in expand(&release.home.join(inside)) {
                     let copy = self.copy_of(&inside.with_file_name(source.file_name().unwrap_or_default()));

@@ -197,9 +197,11 @@ impl Start {
                 Access::of(&definition.broker.account.require()?, LOGS_MODE),
             )?;
         }
-        // The old release reads its own Log4j and JAAS files again.
-        if matches!(definition.software, Software::Old) && !definition.broker.unit.has_drop_in {
-            ledger.unmark(unit)?;
+        if matches!(definition.software, Software::Old) {
+            // The old release reads its own Log4j and JAAS files again. An earlier plan's drop-in replaces the others.
+            ledger.unmark(unit, |path| {
+                !definition.broker.unit.has_drop_in || definition.is_input_in_old_release(path)
+            })?;
         }
         ledger.mark(unit, &marks)?;
         let hold = drop_in(unit, HOLD_DROP_IN);
@@ -254,7 +256,7 @@ impl Finish {
             for path in ledger.files(unit) {
                 ledger.restore(unit, &path)?;
             }
-            ledger.unmark(unit)?;
+            ledger.unmark(unit, |_| true)?;
         }
         systemctl(&["daemon-reload"])?;
         self.remove_unused_software(&mut ledger)?;

@@ -93,6 +93,40 @@ fn apache_controller_rolls_back_and_migrates_through_ansible() {
     cluster.clients.check_unchanged().unwrap();
 }
 
+#[test]
+#[ignore = "soak test"]
+fn rollback_of_a_second_plan_marks_only_unused_files() {
+    let options = SystemdOptions {
+        version: KAFKA_3_9,
+        hosts: &const { [HostSpec::new(HOST, Layout::Role).with_zookeeper()] },
+        ..OPTIONS
+    };
+    let cluster = Cluster::start("systemd-second-plan", options);
+    let archive = archive_option(KAFKA_NEWEST);
+    let jaas = "/etc/kafka/jaas.conf";
+    for attempt in 1..=2 {
+        cluster.kraft_bridge(&format!(
+            "plan --ssh {HOST} {archive} --method online --output plan"
+        ));
+        cluster.reach_confirmation();
+        cluster.run(HOST, &format!("grep SUPERSEDED {jaas}"));
+        // Because of this edit, the broker keeps its drop-in.
+        cluster.run(
+            HOST,
+            &format!("echo ATTEMPT={attempt} >>/etc/default/kafka-node-1"),
+        );
+        cluster.kraft_bridge(ROLLBACK);
+
+        let pid = Jvm::of_unit(&cluster, HOST, "kafka").pid;
+        cluster.run(
+            HOST,
+            &format!("grep -qF {jaas} /proc/{pid}/cmdline && ! grep SUPERSEDED {jaas}"),
+        );
+        cluster.run(HOST, "grep SUPERSEDED /etc/kafka/server.properties");
+        std::fs::remove_dir_all(cluster.dir.join("plan")).unwrap();
+    }
+}
+
 /// Plans while sudo requires a terminal, so that no task can use Ansible's connection directly.
 fn assert_playbook_carries_tasks(cluster: &Cluster, archives: &str) {
     cluster.run(HOST, "echo Defaults requiretty >/etc/sudoers.d/terminal");
