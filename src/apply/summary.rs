@@ -166,7 +166,7 @@ impl<'a> Summary<'a> {
         let units = "the units have changed; replace any copies in your configuration management with those on the hosts";
         let next = [management, services.to_owned()].into_iter();
         let result = format!("the cluster runs Kafka {release} in ZooKeeper mode");
-        let headline = if self.stopped_groups.is_empty() {
+        let mut headline = if self.stopped_groups.is_empty() {
             Diagnostic::ok(result)
         } else {
             let groups = short_list(&self.stopped_groups);
@@ -178,6 +178,9 @@ impl<'a> Summary<'a> {
                 "change those clients as the accepted findings above describe",
             )
         };
+        if let Ok(report) = &self.report {
+            headline = report.with_data_line(headline);
+        }
         headline
             .lines("next", next.filter(|_| self.deliverables.is_none()))
             .lines("next", hosts.map(|_| units))

@@ -83,6 +83,11 @@ impl MigrationReport {
         } else {
             Diagnostic::ok(result)
         };
+        self.with_data_line(diagnostic)
+    }
+
+    /// Adds the result of the data check to a summary for the terminal.
+    pub(crate) fn with_data_line(&self, diagnostic: Diagnostic) -> Diagnostic {
         match self.data_check() {
             Some(check) => diagnostic.line(DATA, Escaped(&check.text)),
             None => diagnostic.line("not checked", DATA),

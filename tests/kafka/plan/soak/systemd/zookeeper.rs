@@ -60,7 +60,8 @@ fn zookeeper_on_localhost_needs_no_option() {
     cluster.kraft_bridge("plan --refresh plan");
     cluster.kraft_bridge(&format!("{APPLY} --yes"));
     cluster.clients.check_upgraded().unwrap();
-    cluster.kraft_bridge("revert plan --apply --yes --timeout 4m");
+    let output = cluster.kraft_bridge("revert plan --apply --yes --timeout 4m");
+    assert_contains(&output, "the revert compared the messages and group offsets");
 
     cluster.clients.check_unchanged().unwrap();
     assert_contains(
