@@ -82,6 +82,8 @@ pub(super) struct Driver {
     pub(super) is_dry_run: bool,
     /// The time that the operator takes for the next answer.
     pub(super) answer_delay_ms: i64,
+    /// The time that each recording of the clients takes.
+    pub(super) recording_ms: i64,
     pub(super) missing_program: Option<Program>,
     /// A check that fails, of those that belong to no guard.
     pub(super) failing_check: Option<Check>,
@@ -116,6 +118,7 @@ impl Driver {
             is_manual: false,
             is_dry_run: false,
             answer_delay_ms: 0,
+            recording_ms: 0,
             missing_program: None,
             failing_check: None,
             options: Options::default(),
@@ -283,6 +286,9 @@ impl Driver {
                 return Some(Input::Executed(problem.map_or(Ok(()), Err).into()));
             }
             Effect::Check(check) => {
+                if check == Check::RecordActivity {
+                    self.cluster.now += self.recording_ms;
+                }
                 let next = self
                     .run_guard(&check, goal, &sequencer.position())
                     .unwrap_or_else(|| {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::sequencer::{Action, Effect, Ending, Entry, Goal, Progress};
+use kraft_bridge_plan::sequencer::{Action, Check, Effect, Ending, Entry, Goal, Progress};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
@@ -111,6 +111,20 @@ fn interval_separates_the_restarts_and_is_not_part_of_the_timeout() {
         _ => None,
     });
     itertools::assert_equal(reports, (0..9).rev());
+}
+
+#[test]
+fn recording_of_the_clients_is_not_part_of_a_restart() {
+    let mut driver = Driver::standard(Method::Online);
+    driver.recording_ms = 600_000;
+    driver.assert_migrates();
+
+    assert!(driver.effects.contains(&Effect::Check(Check::RecordActivity)));
+    let times = driver.effects.iter().filter_map(|effect| match effect {
+        Effect::Report(Progress::Restarted { elapsed_ms, .. }) => Some(*elapsed_ms),
+        _ => None,
+    });
+    assert!(times.max().unwrap() < driver.recording_ms);
 }
 
 #[test]

@@ -137,13 +137,13 @@ impl Pacer {
         }
     }
 
-    /// Counts a restart that has just ended in a step that began at `step_since`, and returns its report.
+    /// Counts a restart that has just ended in a rolling restart that began at `since`, and returns its report.
     pub(super) fn count_restart(
         &mut self,
         brokers: Vec<NodeId>,
         remaining: usize,
         interval: Duration,
-        step_since: Timestamp,
+        since: Timestamp,
         now: Timestamp,
     ) -> Progress {
         let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX);
@@ -151,7 +151,7 @@ impl Pacer {
             .last_ready
             .replace(now)
             .map_or(0, |at| at.0.saturating_add(interval_ms));
-        let elapsed_ms = now.0.saturating_sub(allowed_at.max(step_since.0));
+        let elapsed_ms = now.0.saturating_sub(allowed_at.max(since.0));
         self.restarts += brokers.len();
         self.restarts_ms += elapsed_ms;
         self.rounds += 1;

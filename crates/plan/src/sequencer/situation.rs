@@ -57,6 +57,7 @@ pub(super) enum Decision {
 pub(super) struct Done {
     pub(super) stopped: BTreeSet<NodeId>,
     pub(super) started: BTreeSet<NodeId>,
+    pub(super) first_stop_at: Option<Timestamp>,
     /// For each node that was looked up, the time at which its process was found; `None` if it has none.
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
     /// The ids of the processes that those lookups have found since each node's last start.

@@ -306,6 +306,7 @@ impl Sequencer {
             Decision::Execute(action, warnings) => {
                 if let Action::Stop(nodes) = &action {
                     if matches!(step, Step::RestartBrokers(_)) {
+                        self.done.first_stop_at.get_or_insert(self.now);
                         self.report(Progress::Restarting(nodes.clone()));
                     }
                     let running = nodes.iter().filter(|node| observation.listening.contains(node));
@@ -332,7 +333,8 @@ impl Sequencer {
                 self.note_progress();
                 if let (Step::RestartBrokers(_), Event::Ready { nodes }) = (step, event) {
                     let remaining = self.situation(observation).remaining_restarts();
-                    let since = self.step_since.unwrap_or(self.now);
+                    // The recording of the clients precedes only the first stop, so it must not enter the estimate.
+                    let since = self.done.first_stop_at.or(self.step_since).unwrap_or(self.now);
                     let restarted = self.pacer.count_restart(
                         nodes,
                         remaining,
