@@ -262,7 +262,7 @@ pub(super) mod tests {
             controllers: Some([(NodeId(3000), leader)].into()),
             migration: Some(MigrationState {
                 zookeeper_lag: Some(3),
-                blockers: vec!["brokers 2, 3 run in ZooKeeper mode".to_owned()],
+                blockers: vec!["brokers 2, 3 do not run in KRaft mode".to_owned()],
                 ..Default::default()
             }),
             ..Default::default()

@@ -54,7 +54,7 @@ macro_rules! online { ($($earlier:tt)*) => { codes! { $($earlier)*
 
     ZookeeperModeBrokers = "zookeeper-mode-brokers",
         Blocker(Never("these brokers would have no controller after the finalization")),
-        summary: "brokers still run in ZooKeeper mode",
+        summary: "brokers do not run in KRaft mode yet",
         impact: "the migration cannot be finalized",
         fix: "restart each broker in KRaft mode, or unregister it if it is permanently removed";
     KraftModeBrokers = "kraft-mode-brokers",

@@ -58,8 +58,8 @@ fn dual_write_blockers(response: &OnlineMigrationResponse) -> impl Iterator<Item
     let zk_brokers = Blocker::for_brokers(
         BlockerCode::ZookeeperModeBrokers,
         &response.zookeeper_brokers,
-        "runs in ZooKeeper mode",
-        "run in ZooKeeper mode",
+        "does not run in KRaft mode",
+        "do not run in KRaft mode",
     );
     // A fenced broker may be unable to run in KRaft mode, and finalizing removes the fallback.
     let fenced = fenced(response, &response.kraft_brokers);

@@ -89,7 +89,7 @@ fn migration_begun_by_hand_is_adopted_in_each_phase() {
     }
     assert_contains(
         &second.adopt("dual-write", "--upgrade-after-finalize"),
-        "brokers 1, 2 run in ZooKeeper mode",
+        "brokers 1, 2 do not run in KRaft mode",
     );
     migration.reach_confirmation("");
     probe.assert_enforced();

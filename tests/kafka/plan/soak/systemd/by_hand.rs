@@ -39,7 +39,7 @@ fn controller_set_up_by_hand_keeps_its_unit() {
     );
     let (status, output) = cluster.try_kraft_bridge(&plan);
     assert_eq!(status, Some(1));
-    assert_contains(&output, "broker 1 runs in ZooKeeper mode");
+    assert_contains(&output, "broker 1 does not run in KRaft mode");
     assert_contains(&output, DEPENDENCY);
     assert_contains(&cluster.try_kraft_bridge(ROLLBACK).1, DEPENDENCY);
     files.assert_unchanged(&cluster);
