@@ -256,15 +256,17 @@ impl Summary {
     }
 
     fn conclusion(&self) -> Diagnostic {
-        let path = quoted(&self.path);
+        let (path, is_finalized) = (quoted(&self.path), self.phase == Some(Phase::Finalized));
+        let purpose = if is_finalized {
+            "to run the last checks and any step that remains"
+        } else {
+            "to continue the migration"
+        };
         let conclusion = match self.report.blockers {
             0 if self.is_adopted => Diagnostic::ok(format!(
                 "adopted the migration, and wrote the plan to {path}; it contains secrets"
             ))
-            .line(
-                "next",
-                format!("to continue the migration, `kraft-bridge apply {path}`"),
-            ),
+            .line("next", format!("{purpose}, `kraft-bridge apply {path}`")),
             0 => Diagnostic::ok(format!(
                 "wrote the plan to {path}; it contains secrets. Its {RUNBOOK} lists the steps and the changes"
             ))
@@ -285,11 +287,7 @@ impl Summary {
                 .rescue
                 .iter()
                 .map(|it| format!("`apply` first restarts that controller. If that does not help: {it}"));
-            with_reversal(
-                conclusion.lines("stuck", rescue),
-                &path,
-                self.phase == Some(Phase::Finalized),
-            )
+            with_reversal(conclusion.lines("stuck", rescue), &path, is_finalized)
         } else {
             conclusion
         }
