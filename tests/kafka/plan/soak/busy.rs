@@ -82,20 +82,18 @@ fn many_committed_offsets_are_verified_offline() {
     migration.admin(Tool::Groups, "--delete --group dormant-0");
     migration.admin(Tool::Groups, "--delete-offsets --group dormant-1 --topic busy-0");
     let output = migration.run(APPLY, 1);
-    assert!(
-        output.contains("--accept 'group-offsets-missing@group dormant-1'")
-            && !output.contains("error: Topic")
-    );
-
-    let output = migration.run(&format!("{APPLY} --accept group-offsets-missing@dormant-1"), 0);
-
     for part in [
         "deleted since the recording",
         "group dormant-0: 600",
-        "metadata was created, changed",
+        "--accept 'group-offsets-missing@group dormant-1'",
     ] {
         assert!(output.contains(part), "{part}");
     }
+    assert!(!output.contains("error: Topic"));
+
+    let output = migration.run(&format!("{APPLY} --accept group-offsets-missing@dormant-1"), 0);
+
+    assert!(output.contains("metadata was created, changed"));
     let report: serde_json::Value = serde_json::from_str(&migration.run("verify plan --json", 1)).unwrap();
     assert!(report["data"]["groupOffsets"].as_u64() > Some(120_000));
 }
